@@ -1,4 +1,4 @@
-//! Agents, their regions, and the tokens that enrol them.
+//! Agents, regions and enrolment tokens.
 
 #[cfg(feature = "openapi")]
 use crate::inputs;
@@ -8,17 +8,18 @@ use hyperverge_protocol::names::slugs;
 use serde::{Deserialize, Serialize};
 use uuid::Uuid;
 
-/// An agent.
+/// An agent, which runs checks from one region.
 #[derive(Debug, Clone, Serialize, Deserialize)]
 #[cfg_attr(feature = "openapi", derive(utoipa::ToSchema))]
 pub struct Agent {
-    /// The fingerprint of its first key, 64 hexadecimal digits.
+    /// The fingerprint of the agent's first key, as 64 hexadecimal digits.
     pub id: String,
     pub region: String,
-    /// `enrolled`, `quarantined` (two hosts seem to use its key, so its results are refused) or `revoked`.
+    /// `enrolled`, `quarantined` or `revoked`. An agent is quarantined, and its results are
+    /// rejected, when two hosts appear to be using its key.
     #[cfg_attr(feature = "openapi", schema(value_type = AgentState))]
     pub state: Word<AgentState>,
-    /// Why the agent is quarantined or revoked.
+    /// The reason that the agent was quarantined or revoked.
     pub state_reason: Option<String>,
     pub host_name: String,
     pub version: String,
@@ -27,138 +28,142 @@ pub struct Agent {
     pub last_heartbeat_at: Option<Timestamp>,
     /// When the agent went offline. Null while it is online.
     pub lost_at: Option<Timestamp>,
-    /// How far the agent's clock is ahead of the control plane's, in milliseconds. The times of its
-    /// results do not depend on it.
+    /// How far the agent's clock is ahead of the control plane's, in milliseconds. This does not
+    /// affect result timestamps.
     pub wall_skew_ms: Option<i64>,
-    /// All results of the agent up to this time have arrived.
+    /// The time up to which all of the agent's results have been received.
     pub complete_through: Option<Timestamp>,
-    /// The number of monitors that it checks.
+    /// The number of monitors assigned to the agent.
     #[serde(default)]
     pub monitors: i64,
-    /// Whether it gives its monitors to the other agents of its region.
+    /// Whether the agent is handing its monitors over to other agents in its region.
     #[serde(default)]
     pub draining: bool,
-    /// Whether it may leave without an alert while its region has another agent.
+    /// Whether the agent can go offline without raising an alert, provided that its region has
+    /// another agent.
     #[serde(default)]
     pub ephemeral: bool,
-    /// The fingerprint of its present key. It differs from `id` after `hyperverge-agent rotate-key`.
+    /// The fingerprint of the agent's current key. Differs from `id` after
+    /// `hyperverge-agent rotate-key`.
     #[serde(default)]
     pub key_id: String,
-    /// Whether it knows only old keys of the control plane. It stops working when they are retired,
-    /// unless it is upgraded or enrolled again.
+    /// Whether the agent trusts only outdated control plane keys. Unless it is upgraded or
+    /// re-enrolled, it will stop working when those keys are retired.
     #[serde(default)]
     pub old_keys: bool,
 }
 
-/// The versions of the agents, compared.
+/// A summary of the agent versions in use.
 #[derive(Debug, Clone, Serialize, Deserialize)]
 #[cfg_attr(feature = "openapi", derive(utoipa::ToSchema))]
 pub struct AgentVersions {
     /// The version of the control plane.
     pub control_plane: String,
-    /// The newest version comes first.
+    /// Agents grouped by version, latest first.
     pub items: Vec<AgentVersion>,
 }
 
-/// Agents with the same version and the same missing capabilities.
+/// A group of agents with the same version and the same missing capabilities.
 #[derive(Debug, Clone, Serialize, Deserialize)]
 #[cfg_attr(feature = "openapi", derive(utoipa::ToSchema))]
 pub struct AgentVersion {
     pub version: String,
-    /// The ids of the agents.
+    /// The IDs of the agents in this group.
     pub agents: Vec<String>,
-    /// Capabilities that an agent of the control plane's version has, and these lack.
+    /// Capabilities that these agents lack, compared with an agent of the control plane's version.
     pub lacks: Vec<String>,
-    /// Monitors of their regions that need such a capability.
+    /// Monitors in these agents' regions that require a missing capability.
     pub cannot_run: SomeMonitors,
-    /// Monitors whose newest check fails only at these agents, while other agents pass.
+    /// Monitors whose latest check failed on these agents but passed on others.
     pub fails_alone: SomeMonitors,
 }
 
-/// A number of monitors.
+/// A count of monitors, with a sample of their names.
 #[derive(Debug, Clone, Serialize, Deserialize)]
 #[cfg_attr(feature = "openapi", derive(utoipa::ToSchema))]
 pub struct SomeMonitors {
     pub count: usize,
-    /// The names of the first 20.
+    /// The names of the first 20 monitors.
     pub monitors: Vec<String>,
 }
 
-/// A region.
+/// A location from which checks are run.
 #[derive(Debug, Clone, Serialize, Deserialize)]
 #[cfg_attr(feature = "openapi", derive(utoipa::ToSchema))]
 pub struct Region {
     pub id: Uuid,
     pub name: String,
     pub created_at: Timestamp,
-    /// When its first agent enrolled. Since then, monitors with the regions `*` are checked from
-    /// it, unless it is private.
+    /// When the region's first agent enrolled. From then on, the region is included in `*` unless
+    /// it is private.
     pub first_agent_at: Option<Timestamp>,
-    /// A private region checks only monitors that name it. `*` leaves it out.
+    /// Whether the region is excluded from `*`, so that it only runs monitors that list it by name.
     #[serde(default)]
     pub private: bool,
-    /// The number of agents that are not revoked.
+    /// The number of agents in the region, excluding revoked agents.
     pub agents: i64,
 }
 
-/// Changes to a region.
+/// A partial update to a region.
 #[derive(Debug, Clone, Default, Serialize, Deserialize)]
 #[cfg_attr(feature = "openapi", derive(utoipa::ToSchema))]
 #[serde(deny_unknown_fields)]
 pub struct RegionPatch {
-    /// A new name. Monitors that name the region follow, and its history stays.
+    /// The new name. Monitors that reference the region are updated, and its history is preserved.
     #[serde(default, deserialize_with = "slugs", skip_serializing_if = "Option::is_none")]
     #[cfg_attr(feature = "openapi", schema(value_type = Option<inputs::Slug>, example = "eu-west"))]
     pub name: Option<String>,
-    /// Whether `*` leaves the region out.
+    /// Whether to exclude the region from `*`.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub private: Option<bool>,
 }
 
-/// A new enrolment token.
+/// A request to create an enrolment token.
 #[derive(Debug, Clone, Serialize, Deserialize)]
 #[cfg_attr(feature = "openapi", derive(utoipa::ToSchema))]
 #[serde(deny_unknown_fields)]
 pub struct NewEnrollmentToken {
-    /// The region of the agent. If it is new, it is created.
+    /// The region to enrol agents in. It is created if it does not exist.
     #[serde(deserialize_with = "slugs")]
     #[cfg_attr(feature = "openapi", schema(value_type = inputs::Slug, example = "eu-west"))]
     pub region: String,
-    /// How long the token is valid, 1m to 366d. The default is 1h.
+    /// How long the token is valid, from 1m to 366d. Defaults to 1h.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub expires_in: Option<Span>,
-    /// How many agents it enrols. The default is 1.
+    /// Maximum number of agents that can enrol with the token. Defaults to 1.
     #[serde(skip_serializing_if = "Option::is_none")]
     #[cfg_attr(feature = "openapi", schema(minimum = 1, maximum = 1_000_000))]
     pub uses: Option<i64>,
-    /// Its agents leave without an alert while their region has another. Use it with autoscaling.
+    /// Whether enrolled agents can go offline without raising an alert, provided that their region
+    /// has another agent. Useful for autoscaling.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub ephemeral: Option<bool>,
-    /// Creates the region as a private one. Refused if the region exists and differs.
+    /// Whether to create the region as private. The request is rejected if the region already
+    /// exists with a different setting.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub private: Option<bool>,
 }
 
-/// The new token. It is shown only once.
+/// A newly created enrolment token. The token is shown only once.
 #[derive(Clone, Serialize, Deserialize)]
 #[cfg_attr(feature = "openapi", derive(utoipa::ToSchema), schema(as = MadeEnrollmentToken))]
 pub struct CreatedEnrollmentToken {
     pub id: Uuid,
-    /// The token for `hyperverge-agent enroll`.
+    /// The token to pass to `hyperverge-agent enroll`.
     pub token: String,
     pub region: String,
     pub created_at: Timestamp,
     pub expires_at: Timestamp,
-    /// How many agents it enrols.
+    /// Maximum number of agents that can enrol with the token.
     #[serde(default)]
     pub uses: i64,
     #[serde(default)]
     pub ephemeral: bool,
-    /// A line for the shell of a new host. It installs, enrols and starts the agent, and contains
-    /// the token. Null if the control plane has no packages of the agent.
+    /// A shell command that installs, enrols and starts the agent on a new host. It contains the
+    /// token. Null if the control plane has no agent packages.
     #[serde(default)]
     pub install_line: Option<String>,
-    /// Why there is no line, or why other hosts cannot use it.
+    /// Explains why the install command is unavailable or will not work from other hosts.
     #[serde(default)]
     pub install_note: Option<String>,
 }
@@ -171,24 +176,24 @@ pub struct EnrollmentToken {
     pub id: Uuid,
     pub region: String,
     pub created_at: Timestamp,
-    /// The id of the person who created it.
+    /// The ID of the user who created the token.
     pub created_by: Uuid,
     pub expires_at: Timestamp,
-    /// When it was last used.
+    /// When the token was last used.
     pub used_at: Option<Timestamp>,
-    /// How many agents it enrols.
+    /// Maximum number of agents that can enrol with the token.
     #[serde(default)]
     pub uses: i64,
     #[serde(default)]
     pub ephemeral: bool,
-    /// How many agents it has enrolled.
+    /// The number of agents that have enrolled with the token.
     #[serde(default)]
     pub used: i64,
-    /// The id of the last agent that enrolled with it.
+    /// The ID of the agent that most recently enrolled with the token.
     pub used_by: Option<String>,
 }
 
-/// Whether an agent may take part.
+/// An agent's enrolment state.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize)]
 #[cfg_attr(feature = "openapi", derive(utoipa::ToSchema))]
 #[serde(rename_all = "lowercase")]

@@ -11,18 +11,19 @@ use uuid::Uuid;
 pub struct ApiToken {
     pub id: Uuid,
     pub name: String,
-    /// The role that the token was given, or the lower one of its person.
+    /// The token's effective role: the role it was granted or its owner's role, whichever is lower.
     #[cfg_attr(feature = "openapi", schema(value_type = Role, example = "editor"))]
     pub role: Word<Role>,
     /// The first characters of the token.
     #[cfg_attr(feature = "openapi", schema(example = "hv_3jV9xQ2b"))]
     pub prefix: String,
     pub created_at: Timestamp,
-    /// The e-mail address of the person who created the token. Null if they were removed.
+    /// The email address of the user who created the token. Null if that user has been removed.
     pub created_by: Option<String>,
-    /// The e-mail address of the person whose role limits the token. Null if they were removed.
+    /// The email address of the token's owner, whose role limits the token. Null if that user has
+    /// been removed.
     pub person: Option<String>,
-    /// Whether the token is refused because its person is suspended or was removed.
+    /// Whether the token is rejected because its owner has been suspended or removed.
     #[serde(default)]
     #[cfg_attr(feature = "openapi", schema(required = true))]
     pub paused: bool,
@@ -43,12 +44,12 @@ impl From<ApiTokens> for Page<ApiToken> {
     }
 }
 
-/// A new API token.
+/// A request to create an API token.
 #[derive(Debug, Clone, Serialize, Deserialize)]
 #[cfg_attr(feature = "openapi", derive(utoipa::ToSchema))]
 #[serde(deny_unknown_fields)]
 pub struct NewApiToken {
-    /// What the token is for.
+    /// A name that describes the token's purpose.
     #[cfg_attr(
         feature = "openapi",
         schema(example = "deploy pipeline", min_length = 1, max_length = 100)
@@ -56,12 +57,12 @@ pub struct NewApiToken {
     pub name: String,
     #[cfg_attr(feature = "openapi", schema(example = "editor"))]
     pub role: Role,
-    /// When the token expires. Without it, the token is valid until you revoke it.
+    /// When the token expires. If omitted, the token is valid until you revoke it.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub expires_at: Option<Timestamp>,
 }
 
-/// The new token. It is shown only once.
+/// A newly created API token. The token is shown only once.
 #[derive(Clone, Serialize, Deserialize)]
 #[cfg_attr(feature = "openapi", derive(utoipa::ToSchema), schema(as = MadeApiToken))]
 pub struct CreatedApiToken {
@@ -69,7 +70,7 @@ pub struct CreatedApiToken {
     pub name: String,
     #[cfg_attr(feature = "openapi", schema(value_type = Role))]
     pub role: Word<Role>,
-    /// Send it as `Authorization: Bearer …`.
+    /// The token to send in the `Authorization: Bearer …` header.
     pub token: String,
     pub expires_at: Option<Timestamp>,
 }

@@ -1,4 +1,4 @@
-//! Monitors as code: the request and the answer of `POST /apply`.
+//! Request and response types for `POST /apply`, which manages resources as code.
 
 use crate::Word;
 use hyperverge_control_core::audit::Changes;
@@ -6,43 +6,46 @@ use hyperverge_protocol::problem::FieldProblem;
 use serde::{Deserialize, Serialize};
 use serde_json::Value;
 
-/// Resources to create or change.
-// The server takes the resources out before it parses the rest.
+/// A set of resources to create or update.
+// Generic over `R` because the server extracts the resources before parsing the rest of the
+// request.
 #[derive(Debug, Clone, Serialize, Deserialize)]
 #[cfg_attr(feature = "openapi", derive(utoipa::ToSchema), schema(as = Wanted))]
 #[serde(deny_unknown_fields)]
 #[cfg_attr(feature = "openapi", schema(bound = ""))]
 pub struct ApplyRequest<R = Value> {
-    /// A name for the origin of the resources, such as their Git repository. It is stored with each resource.
+    /// Identifies where the resources are defined, such as a Git repository. It is stored with each
+    /// resource.
     #[cfg_attr(
         feature = "openapi",
         schema(example = "monitoring", min_length = 1, max_length = 200)
     )]
     pub source: String,
-    /// Each resource has a `kind`: `Monitor`, `Channel`, `Route`, `MaintenanceWindow`, `StatusPage`, `Secret`,
-    /// `Objective` or `ReportSchedule`.
-    /// With `renamed_from`, the resource of that name gets the new one.
-    /// Its other fields are those of the `POST` request for this kind. If that has a `kind` too, such as
-    /// `http` or `webhook`, it is called `type` here. A request may have as many of each kind as an organisation.
+    /// The resources to apply. Each has a `kind`: `Monitor`, `Channel`, `Route`,
+    /// `MaintenanceWindow`, `StatusPage`, `Secret`, `Objective` or `ReportSchedule`. The remaining
+    /// fields are the same as in that kind's `POST` request, except that a resource's own `kind`,
+    /// such as `http` or `webhook`, is called `type` here. Set `renamed_from` to rename an existing
+    /// resource. The organisation's limit for each kind also applies to the request.
     #[cfg_attr(feature = "openapi", schema(value_type = Vec<Object>))]
     pub resources: Vec<R>,
-    /// Also deletes resources of the same source that are missing in this request.
+    /// Whether to delete resources from the same source that are not in this request.
     #[serde(default)]
     pub prune: bool,
-    /// Only returns what would change. A viewer may ask for this, and learns nothing about secrets.
+    /// Returns the changes without applying them. Viewers can request a dry run, which reveals
+    /// nothing about secrets.
     #[serde(default)]
     pub dry_run: bool,
-    /// Whether resources of another source become this one's. `false` refuses them. Without the field
-    /// they are taken over, because older clients do not send it.
+    /// Whether to take over resources managed by another source. If `false`, such resources are
+    /// rejected. Defaults to `true` for compatibility with older clients.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub take_over: Option<bool>,
-    /// The files and folders that were read, from the root of their repository. `prune` warns before
-    /// it deletes what came from elsewhere.
+    /// The files and directories that the resources were read from, relative to the repository
+    /// root. `prune` warns before deleting a resource that came from a different path.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     #[cfg_attr(feature = "openapi", schema(required = false, max_items = 100))]
     pub paths: Vec<String>,
-    /// The path of the Git remote. Two repositories with one `source` count as two sources. A request
-    /// without it counts as each of them.
+    /// The path of the Git remote. Different repositories with the same `source` are treated as
+    /// separate sources. A request that omits this field matches any of them.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     #[cfg_attr(
         feature = "openapi",
@@ -51,51 +54,50 @@ pub struct ApplyRequest<R = Value> {
     pub repository: Option<String>,
 }
 
-/// The changes.
-// The server holds each item as text, which takes less memory.
+/// The result of applying a set of resources.
+// Generic over `C` because the server keeps each item serialised to save memory.
 #[derive(Debug, Clone, Serialize, Deserialize)]
 #[cfg_attr(feature = "openapi", derive(utoipa::ToSchema), schema(as = Came))]
 #[cfg_attr(feature = "openapi", schema(bound = ""))]
 pub struct ApplyResult<C = AppliedChange> {
-    /// Whether the changes were made. If one resource is refused, nothing changes.
+    /// Whether the changes were applied. If any resource is rejected, nothing is changed.
     pub applied: bool,
-    /// The number of resources that need no change.
+    /// The number of resources that were already up to date.
     pub unchanged: u32,
-    /// The resources that change or are refused.
+    /// The resources that were changed or rejected.
     #[cfg_attr(feature = "openapi", schema(value_type = Vec<AppliedChange>))]
     pub items: Vec<C>,
-    /// True if the work stopped after 1,000 errors. Other resources may have errors too.
+    /// True if validation stopped after 1,000 errors, so other resources may also be invalid.
     #[serde(default, skip_serializing_if = "std::ops::Not::not")]
     #[cfg_attr(feature = "openapi", schema(required = false))]
     pub truncated: bool,
 }
 
-/// The change of one resource.
+/// The change made to one resource.
 #[derive(Debug, Clone, Serialize, Deserialize)]
 #[cfg_attr(feature = "openapi", derive(utoipa::ToSchema), schema(as = CameOf))]
 pub struct AppliedChange {
-    /// Position in `resources`, from 0. Null for a resource that `prune` deletes.
+    /// The zero-based index in `resources`. Null for a resource deleted by `prune`.
     pub index: Option<usize>,
     pub kind: String,
     pub name: String,
-    /// `created`, `changed`, `ended` or `refused`.
+    /// `created`, `changed`, `ended` (deleted) or `refused` (rejected).
     #[cfg_attr(feature = "openapi", schema(value_type = ApplyAction))]
     pub action: Word<ApplyAction>,
-    /// The fields that changed, each as `[before, after]`. Secrets are left out. `applied_by`
-    /// is the change of its source. Empty after the
-    /// first 32 MiB of the answer.
+    /// The changed fields, each as `[before, after]`, excluding secrets. A change of source appears
+    /// as `applied_by`. Empty once the response exceeds 32 MiB.
     #[cfg_attr(feature = "openapi", schema(value_type = Object, example = json!({"interval": ["60s", "30s"]})))]
     pub changes: Changes,
-    /// Why the resource is refused.
+    /// The validation errors that caused the resource to be rejected.
     pub errors: Vec<FieldProblem>,
-    /// For a resource that `prune` deletes: what still names it, and that it came from other `paths`.
-    /// Absent if there are none, and after the first 32 MiB of the answer.
+    /// Warnings that a pruned resource is still referenced or came from other `paths`. Omitted if
+    /// there are none, or once the response exceeds 32 MiB.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     #[cfg_attr(feature = "openapi", schema(required = false))]
     pub warnings: Vec<String>,
 }
 
-/// What happens to a resource.
+/// The action taken on a resource.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize)]
 #[cfg_attr(feature = "openapi", derive(utoipa::ToSchema))]
 #[serde(rename_all = "lowercase")]

@@ -1,11 +1,11 @@
-//! Signing in, and the account that is signed in.
+//! Authentication and the current account.
 
 use crate::Word;
 use hyperverge_control_core::people::Role;
 use serde::{Deserialize, Serialize};
 use uuid::Uuid;
 
-/// E-mail and password.
+/// Credentials for signing in or registering.
 #[derive(Clone, Serialize, Deserialize)]
 #[cfg_attr(feature = "openapi", derive(utoipa::ToSchema))]
 #[serde(deny_unknown_fields)]
@@ -15,35 +15,36 @@ pub struct Credentials {
         schema(format = "email", max_length = 254, example = "ann@example.com")
     )]
     pub email: String,
-    /// At least 8 characters, and at most 1024 bytes.
+    /// The password, which must be at least 8 characters and at most 1024 bytes long.
     #[cfg_attr(feature = "openapi", schema(format = Password, min_length = 8, max_length = 1024))]
     pub password: String,
-    /// For browsers: `true` returns the refresh token as a cookie, which scripts cannot read, and
-    /// not in the answer.
+    /// If `true`, the refresh token is returned in a cookie that scripts cannot read, instead of in
+    /// the response body. Intended for browsers.
     #[serde(default, skip_serializing_if = "std::ops::Not::not")]
     pub cookie: bool,
-    /// Needed for accounts with a second factor: the six digits of the authenticator, or a recovery
-    /// code.
+    /// A six-digit authenticator code or a recovery code. Required if the account uses two-factor
+    /// authentication.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub code: Option<String>,
-    /// Needed to register at an installation on one host: the code in the address that it printed.
+    /// The code from the setup URL printed by a single-host installation. Required to register on
+    /// such an installation.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub setup_code: Option<String>,
 }
 debug_without_fields!(Credentials);
 
-/// The two tokens of a session.
+/// A session's access and refresh tokens.
 #[derive(Clone, Serialize, Deserialize)]
 #[cfg_attr(feature = "openapi", derive(utoipa::ToSchema))]
 pub struct TokenPair {
-    /// The same as `access_token`.
+    /// An alias for `access_token`.
     #[serde(default)]
     #[cfg_attr(feature = "openapi", schema(required = true))]
     pub token: String,
-    /// Send it as `Authorization: Bearer …`.
+    /// The token to send in the `Authorization: Bearer …` header.
     pub access_token: String,
-    /// Send it to `POST /auth/refresh` to get new tokens. It works once. Empty if it is in a
-    /// cookie.
+    /// A single-use token that you can exchange for new tokens at `POST /auth/refresh`. Empty if it
+    /// was returned in a cookie.
     pub refresh_token: String,
     #[cfg_attr(feature = "openapi", schema(example = "Bearer"))]
     pub token_type: String,
@@ -52,35 +53,35 @@ pub struct TokenPair {
 }
 debug_without_fields!(TokenPair);
 
-/// The refresh token.
+/// A request containing a refresh token.
 #[derive(Clone, Serialize, Deserialize)]
 #[cfg_attr(feature = "openapi", derive(utoipa::ToSchema))]
 #[serde(deny_unknown_fields)]
 pub struct RefreshRequest {
-    /// Leave it out if the browser has it in a cookie.
+    /// The refresh token. Omit it if the browser sends it in a cookie.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub refresh_token: Option<String>,
 }
 debug_without_fields!(RefreshRequest);
 
-/// Your account, or your API token.
+/// The authenticated user or API token.
 #[derive(Debug, Clone, Serialize, Deserialize)]
 #[cfg_attr(feature = "openapi", derive(utoipa::ToSchema), schema(as = Me))]
 pub struct Account {
     pub id: Uuid,
-    /// Empty for an API token.
+    /// Your email address. Empty for an API token.
     pub email: String,
-    /// The name of the API token. Null for a person.
+    /// The name of the API token. Null for a user.
     pub token: Option<String>,
-    /// Whether you need a code of an authenticator to sign in.
+    /// Whether two-factor authentication is enabled for your account.
     pub second_factor: bool,
-    /// Whether your account has a password. One that the sign-in provider created has none.
+    /// Whether your account has a password. Accounts created through SSO do not.
     #[serde(default)]
     #[cfg_attr(feature = "openapi", schema(required = true))]
     pub has_password: bool,
-    /// The name of your organisation's sign-in provider. Null if it has none.
+    /// The name of your organisation's SSO provider. Null if SSO is not configured.
     pub provider: Option<String>,
-    /// Whether your account is linked to that provider.
+    /// Whether your account is linked to the SSO provider.
     #[serde(default)]
     #[cfg_attr(feature = "openapi", schema(required = true))]
     pub linked: bool,
@@ -96,7 +97,7 @@ pub struct Organisation {
     pub name: String,
 }
 
-/// The new name of an organisation.
+/// A request to rename an organisation.
 #[derive(Debug, Clone, Serialize, Deserialize)]
 #[cfg_attr(feature = "openapi", derive(utoipa::ToSchema))]
 #[serde(deny_unknown_fields)]

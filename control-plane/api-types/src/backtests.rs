@@ -1,4 +1,4 @@
-//! Backtests, which run stored results through another policy.
+//! Backtests, which replay stored results against a proposed alerting policy.
 
 use crate::{Embedded, Timestamp, Word};
 use hyperverge_control_core::backtest::Difference;
@@ -8,54 +8,55 @@ use serde::{Deserialize, Serialize};
 use serde_json::{Map, Value};
 use uuid::Uuid;
 
-/// A proposed policy, and the results to test it with.
+/// A request to test a proposed policy against a monitor's stored results.
 #[derive(Debug, Clone, Serialize, Deserialize)]
 #[cfg_attr(feature = "openapi", derive(utoipa::ToSchema))]
 #[serde(deny_unknown_fields)]
 pub struct NewBacktest {
-    /// The monitor's id or name.
+    /// The monitor's ID or name.
     pub monitor: String,
-    /// The start of the results. The default is a day before `to`.
+    /// The start of the time range. Defaults to one day before `to`.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub from: Option<Timestamp>,
-    /// The end of the results, at most 31 days after `from`. The default is now.
+    /// The end of the time range, at most 31 days after `from`. Defaults to now.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub to: Option<Timestamp>,
-    /// The changes to the monitor's `policy`, such as `{"fail_after": 3}`. Other fields keep their
-    /// values.
+    /// Overrides for the monitor's `policy`, such as `{"fail_after": 3}`. Omitted fields keep their
+    /// current values.
     #[serde(default)]
     #[cfg_attr(feature = "openapi", schema(value_type = Object))]
     pub policy: Map<String, Value>,
-    /// The regions that count. The default is those of the monitor.
+    /// The regions to include. Defaults to the monitor's regions.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub regions: Option<Vec<String>>,
 }
 
-/// The outages and notifications of a proposed policy, compared with the real ones.
+/// The outages and notifications that a proposed policy would have produced, compared with what
+/// actually happened.
 #[derive(Debug, Clone, Serialize, Deserialize)]
 #[cfg_attr(feature = "openapi", derive(utoipa::ToSchema))]
 pub struct Backtest {
     pub monitor: BacktestMonitor,
     pub from: Timestamp,
     pub to: Timestamp,
-    /// The result in one sentence.
+    /// A one-sentence summary of the result.
     pub summary: String,
-    /// The outages with the proposed policy.
+    /// The outages that the proposed policy detects.
     pub proposed: PolicyOutages,
-    /// The outages with the present policy, from the same results.
+    /// The outages that the current policy detects in the same results.
     pub present: PolicyOutages,
-    /// The real incidents, with the notifications that were sent.
+    /// The incidents that actually occurred, and the notifications sent for them.
     pub sent: RealOutages,
     /// Compares the proposed policy with the notifications that were sent.
     pub against_sent: BacktestComparison,
-    /// Compares the proposed policy with the present one, for the same results.
+    /// Compares the proposed policy with the current policy, using the same results.
     pub against_present: BacktestComparison,
     pub read: BacktestInput,
-    /// What the backtest cannot know, in sentences.
+    /// Human-readable caveats about what the backtest could not determine.
     pub unknown: Vec<String>,
 }
 
-/// The tested monitor.
+/// The monitor that was backtested.
 #[derive(Debug, Clone, Serialize, Deserialize)]
 #[cfg_attr(feature = "openapi", derive(utoipa::ToSchema))]
 pub struct BacktestMonitor {
@@ -63,37 +64,37 @@ pub struct BacktestMonitor {
     pub name: String,
 }
 
-/// The outages with one policy.
+/// The outages detected by a policy.
 #[derive(Debug, Clone, Serialize, Deserialize)]
 #[cfg_attr(feature = "openapi", derive(utoipa::ToSchema), schema(as = BacktestLine))]
 pub struct PolicyOutages {
     #[cfg_attr(feature = "openapi", schema(value_type = Policy))]
     pub policy: Embedded<Policy>,
     pub regions: Vec<String>,
-    /// The number of outages with a notification.
+    /// The number of outages that trigger a notification.
     pub paged: usize,
     pub outages: Vec<Outage>,
 }
 
-/// The real incidents.
+/// The incidents that actually occurred.
 #[derive(Debug, Clone, Serialize, Deserialize)]
 #[cfg_attr(feature = "openapi", derive(utoipa::ToSchema), schema(as = SentLine))]
 pub struct RealOutages {
-    /// The number of incidents with a notification.
+    /// The number of incidents that triggered a notification.
     pub paged: usize,
     pub outages: Vec<Outage>,
 }
 
-/// An incident, or an outage that a policy would have found.
+/// An actual incident, or an outage that a policy would have detected.
 #[derive(Debug, Clone, Serialize, Deserialize)]
 #[cfg_attr(feature = "openapi", derive(utoipa::ToSchema))]
 pub struct Outage {
     pub opened_at: Timestamp,
-    /// Null while it lasts.
+    /// When the outage was resolved. Null if it is ongoing.
     pub resolved_at: Option<Timestamp>,
-    /// The start of the first failed check in the failing regions.
+    /// The start time of the earliest failed check in the affected regions.
     pub first_failed_at: Timestamp,
-    /// The worst verdict.
+    /// The worst verdict reached during the outage.
     #[cfg_attr(feature = "openapi", schema(value_type = Verdict))]
     pub verdict: Word<Verdict>,
     #[cfg_attr(feature = "openapi", schema(value_type = Scope))]
@@ -106,59 +107,60 @@ pub struct Outage {
     pub acknowledged: bool,
 }
 
-/// A notification.
+/// A notification about an outage.
 #[derive(Debug, Clone, Serialize, Deserialize)]
 #[cfg_attr(feature = "openapi", derive(utoipa::ToSchema), schema(as = BacktestPage))]
 pub struct OutageNotification {
     pub at: Timestamp,
-    /// `opened`, `widened` or `resolved`.
+    /// `opened`, `widened` (escalated) or `resolved`.
     pub kind: String,
-    /// Whether one notification covers beginning and end, because the outage ended before it was
-    /// sent.
+    /// Whether the notification reports both the start and the resolution, because the outage was
+    /// resolved before the first notification was sent.
     pub opening_included: bool,
     #[cfg_attr(feature = "openapi", schema(value_type = Scope))]
     pub scope: Word<Scope>,
-    /// The regions that failed at that time.
+    /// The regions that were failing at the time of the notification.
     pub regions: Vec<String>,
 }
 
-/// Compares the notifications of the proposed policy with others.
+/// Compares the proposed policy's notifications with a baseline: either the current policy or what
+/// was actually sent.
 #[derive(Debug, Clone, Serialize, Deserialize)]
 #[cfg_attr(feature = "openapi", derive(utoipa::ToSchema))]
 pub struct BacktestComparison {
-    /// Notifications that both send.
+    /// The number of notifications sent by both the proposed policy and the baseline.
     pub same: usize,
-    /// Notifications that the proposed policy does not send, and that nobody needs.
+    /// The number of unnecessary notifications that the proposed policy avoids.
     pub saved: usize,
-    /// Notifications that only the proposed policy sends.
+    /// The number of notifications sent only by the proposed policy.
     pub new: usize,
-    /// Notifications that the proposed policy does not send, although every region with data failed
-    /// or somebody acknowledged the incident.
+    /// The number of notifications that the proposed policy drops even though every region with
+    /// data failed or a user acknowledged the incident.
     pub missed: usize,
     pub items: Vec<BacktestDifference>,
 }
 
-/// One notification of either side, or of both.
+/// A notification sent by the proposed policy, the baseline or both.
 #[derive(Debug, Clone, Serialize, Deserialize)]
 #[cfg_attr(feature = "openapi", derive(utoipa::ToSchema))]
 pub struct BacktestDifference {
     /// `same`, `saved`, `new` or `missed`.
     #[cfg_attr(feature = "openapi", schema(value_type = Difference))]
     pub difference: Word<Difference>,
-    /// Its position in `proposed.outages`, from 0.
+    /// The zero-based index of the outage in `proposed.outages`.
     pub proposed: Option<usize>,
-    /// Its position in the other `outages`, from 0.
+    /// The zero-based index of the outage in the baseline's `outages`.
     pub other: Option<usize>,
-    /// The start of the first failed check.
+    /// The start time of the first failed check.
     pub first_failed_at: Timestamp,
-    /// Time from there to the notification with the proposed policy, in milliseconds.
+    /// Time from `first_failed_at` to the proposed policy's notification, in milliseconds.
     pub proposed_delay_ms: Option<i64>,
-    /// Time from there to the other notification, in milliseconds.
+    /// Time from `first_failed_at` to the baseline's notification, in milliseconds.
     pub other_delay_ms: Option<i64>,
     pub why: String,
 }
 
-/// The data that the backtest read.
+/// Statistics about the data that the backtest used.
 #[derive(Debug, Clone, Serialize, Deserialize)]
 #[cfg_attr(feature = "openapi", derive(utoipa::ToSchema), schema(as = BacktestRead))]
 pub struct BacktestInput {
@@ -166,8 +168,8 @@ pub struct BacktestInput {
     pub results: u64,
     /// The number of confirmation checks.
     pub bursts: u64,
-    /// The number of time ranges without the planned checks.
+    /// The number of time ranges in which scheduled checks did not run.
     pub missed_ranges: u64,
-    /// The number of ignored results, whose time is not known.
+    /// The number of results ignored because their time is unknown.
     pub undated: u64,
 }

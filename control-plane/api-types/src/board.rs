@@ -1,4 +1,4 @@
-//! The board: all monitors with their states.
+//! The dashboard, which lists all monitors and their states.
 
 use crate::{Timestamp, Word};
 use hyperverge_control_core::correlation::{RegionState as RegionHealth, Scope, Verdict};
@@ -7,8 +7,8 @@ use serde::{Deserialize, Serialize};
 use std::collections::BTreeMap;
 use uuid::Uuid;
 
-/// All monitors, or those that changed.
-// The server writes the items from its cache, without a copy.
+/// The state of all monitors, or only of those that changed after `since`.
+// Generic over `I` so that the server can serialise cached items without copying them.
 #[derive(Debug, Clone, Serialize, Deserialize)]
 #[cfg_attr(feature = "openapi", derive(utoipa::ToSchema))]
 #[cfg_attr(feature = "openapi", schema(bound = ""))]
@@ -16,10 +16,11 @@ pub struct Board<I = BoardItem> {
     /// The names of all regions, in order.
     pub regions: Vec<String>,
     pub counts: BoardCounts,
-    /// How far results are behind, if that is more than 90 seconds. A monitor without newer ones is not `up`.
+    /// Result ingestion lag in seconds, present if it exceeds 90. Monitors without recent results
+    /// are not shown as `up`.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub behind_seconds: Option<i64>,
-    /// Send it as `since` in the next request.
+    /// The value to pass as `since` in the next request.
     pub next: i64,
     /// Monitors that were deleted after `since`.
     pub gone: Vec<Uuid>,
@@ -27,18 +28,19 @@ pub struct Board<I = BoardItem> {
     pub items: Vec<I>,
 }
 
-/// Some monitors, and the counts of all.
+/// One page of monitors, with state counts for all monitors.
 #[derive(Debug, Clone, Serialize, Deserialize)]
 #[cfg_attr(feature = "openapi", derive(utoipa::ToSchema))]
 pub struct BoardPage {
     /// The names of all regions, in order.
     pub regions: Vec<String>,
     pub counts: BoardCounts,
-    /// How far results are behind, if that is more than 90 seconds. A monitor without newer ones is not `up`.
+    /// Result ingestion lag in seconds, present if it exceeds 90. Monitors without recent results
+    /// are not shown as `up`.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub behind_seconds: Option<i64>,
     pub items: Vec<BoardItem>,
-    /// Send it as `cursor` to get the next page. Null on the last page.
+    /// The value to pass as `cursor` to get the next page. Null on the last page.
     pub next_cursor: Option<String>,
 }
 
@@ -54,7 +56,7 @@ pub struct BoardCounts {
 }
 
 impl BoardCounts {
-    /// Counts a monitor.
+    /// Increments the count for a monitor's state.
     pub fn add(&mut self, is_enabled: bool, verdict: Option<Verdict>) {
         let count = match (is_enabled, verdict) {
             (false, _) => &mut self.disabled,
@@ -73,7 +75,7 @@ impl BoardCounts {
 pub struct BoardItem {
     pub id: Uuid,
     pub name: String,
-    /// What people see in place of the name. Absent without one.
+    /// The monitor's display name, if it has one.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub title: Option<String>,
     #[cfg_attr(feature = "openapi", schema(value_type = String, example = "http"))]
@@ -84,15 +86,16 @@ pub struct BoardItem {
     /// `up`, `degraded`, `down`, or `unknown`.
     #[cfg_attr(feature = "openapi", schema(value_type = Verdict))]
     pub verdict: Word<Verdict>,
-    /// `local`, `regional` or `global`. Null if no region fails.
+    /// `local`, `regional` or `global`. Null if no region is failing.
     #[cfg_attr(feature = "openapi", schema(value_type = Option<Scope>))]
     pub scope: Option<Word<Scope>>,
-    /// When the monitor got its present verdict.
+    /// When the verdict last changed.
     pub since: Timestamp,
-    /// Until when a silence or maintenance window suppresses its notifications. Null without one.
+    /// The end of the silence or maintenance window that is suppressing notifications. Null if
+    /// there is none.
     pub held_until: Option<Timestamp>,
-    /// The state in each region, in the order of `regions`. Null for a region that does not check
-    /// it.
+    /// The state in each region, in the same order as `regions`. Null for regions that do not run
+    /// the monitor.
     pub seats: Vec<Option<BoardRegion>>,
 }
 
@@ -103,7 +106,7 @@ pub struct BoardRegion {
     /// `up`, `degraded`, `down`, or `unknown`.
     #[cfg_attr(feature = "openapi", schema(value_type = RegionHealth))]
     pub state: Word<RegionHealth>,
-    /// The duration of the newest check, in milliseconds.
+    /// The response time of the latest check, in milliseconds.
     pub duration: Option<f64>,
     pub reason: Option<String>,
 }

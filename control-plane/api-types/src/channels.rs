@@ -1,4 +1,4 @@
-//! Channels, which send notifications.
+//! Notification channels.
 
 #[cfg(feature = "openapi")]
 use crate::inputs;
@@ -10,54 +10,56 @@ use serde::{Deserialize, Serialize};
 use serde_json::Value;
 use uuid::Uuid;
 
-/// A channel.
+/// A notification channel.
 #[derive(Debug, Clone, Serialize, Deserialize)]
 #[cfg_attr(feature = "openapi", derive(utoipa::ToSchema))]
 pub struct Channel {
     pub id: Uuid,
     pub name: String,
-    /// One of `ChannelKind`.
+    /// The channel type. See `ChannelKind` for the possible values.
     #[cfg_attr(feature = "openapi", schema(value_type = String, example = "webhook"))]
     pub kind: Word<ChannelKind>,
-    /// The settings. Each kind has its own fields. `__redacted__` stands for a secret.
+    /// Settings specific to the channel's kind. Secrets are replaced with `__redacted__`.
     #[cfg_attr(feature = "openapi", schema(value_type = Object))]
     pub config: Embedded<ChannelConfig>,
-    /// Your own title and text.
+    /// Custom templates for the notification title and text.
     #[serde(default)]
     #[cfg_attr(feature = "openapi", schema(value_type = inputs::Templates, required = true))]
     pub templates: Embedded<Templates>,
-    /// How often it is reminded of an outage that nobody acknowledges. Null: never.
+    /// The interval between reminders about an unacknowledged outage. Null if reminders are
+    /// disabled.
     #[serde(default)]
     pub remind_every: Option<Span>,
-    /// The time zone of the times in its messages. Null: UTC.
+    /// The time zone used in messages. Null means UTC.
     #[serde(default)]
     pub time_zone: Option<String>,
-    /// The key to verify the `v1a` signatures of a webhook (`whpk_…`).
+    /// The public key (`whpk_…`) for verifying a webhook's `v1a` signatures.
     pub public_key: Option<String>,
-    /// Until when a webhook also signs with its old secret. Null if it has no old one.
+    /// The time until which a webhook is also signed with its previous secret. Null if there is no
+    /// previous secret.
     pub old_secret_until: Option<Timestamp>,
-    /// Whether the channel is notified if no monitor and no route names another one.
+    /// Whether the channel is notified when neither the monitor nor a route specifies a channel.
     pub default: bool,
-    /// A disabled channel sends nothing. Its notifications become dead letters.
+    /// Whether the channel is enabled. Notifications for a disabled channel become dead letters.
     pub enabled: bool,
-    /// Why the channel is disabled.
+    /// The reason that the channel was disabled.
     pub disabled_reason: Option<String>,
-    /// Since when every delivery has failed. Null while the channel works.
+    /// When deliveries started failing continuously. Null if the channel is healthy.
     pub failing_since: Option<Timestamp>,
-    /// Increases with each change.
+    /// Incremented on every update.
     pub revision: i64,
     pub created_at: Timestamp,
-    /// The source whose files describe it. Absent if it was made by hand.
+    /// The source that manages this channel as code. Omitted if it was created manually.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub source: Option<String>,
 }
 
-/// A new channel.
+/// A request to create a channel.
 #[derive(Clone, Serialize, Deserialize)]
 #[cfg_attr(feature = "openapi", derive(utoipa::ToSchema))]
 #[serde(deny_unknown_fields)]
 pub struct NewChannel {
-    /// Letters, digits and hyphens, at most 63 characters. Unique in the organisation.
+    /// A name that is unique within the organisation. Up to 63 letters, digits and hyphens.
     #[serde(deserialize_with = "slugs")]
     #[cfg_attr(feature = "openapi", schema(value_type = inputs::Slug, example = "payments-oncall"))]
     pub name: String,
@@ -65,21 +67,23 @@ pub struct NewChannel {
     pub kind: String,
     #[cfg_attr(feature = "openapi", schema(value_type = inputs::ChannelConfig))]
     pub config: Value,
-    /// Whether the channel is notified if no monitor and no route names another one.
+    /// Whether the channel is notified when neither the monitor nor a route specifies a channel.
     #[serde(default = "yes")]
     pub default: bool,
-    /// Your own title and text, with placeholders such as `{{headline}}`.
+    /// Custom templates for the notification title and text, with placeholders such as
+    /// `{{headline}}`.
     #[serde(default)]
     #[cfg_attr(feature = "openapi", schema(value_type = inputs::Templates))]
     pub templates: Templates,
-    /// How often to remind of an outage that nobody acknowledges, 1m to 7d. The default is never.
+    /// The interval between reminders about an unacknowledged outage, from 1m to 7d. Disabled by
+    /// default.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub remind_every: Option<Span>,
-    /// The time zone of the times in its messages. The default is UTC.
+    /// The time zone used in messages. Defaults to UTC.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     #[cfg_attr(feature = "openapi", schema(example = "Europe/Berlin"))]
     pub time_zone: Option<String>,
-    /// A disabled channel sends nothing.
+    /// Whether the channel sends notifications.
     #[serde(default = "yes")]
     pub enabled: bool,
 }
@@ -89,7 +93,7 @@ fn yes() -> bool {
     true
 }
 
-/// The result of a test message.
+/// The result of sending a test message.
 #[derive(Debug, Clone, Serialize, Deserialize)]
 #[cfg_attr(feature = "openapi", derive(utoipa::ToSchema))]
 pub struct ChannelTest {
@@ -98,21 +102,21 @@ pub struct ChannelTest {
     pub results: Vec<ChannelTestResult>,
 }
 
-/// The answer of one recipient.
+/// The delivery result for one recipient.
 #[derive(Debug, Clone, Serialize, Deserialize)]
 #[cfg_attr(feature = "openapi", derive(utoipa::ToSchema))]
 pub struct ChannelTestResult {
     /// The address of the recipient. Empty for channels with a single recipient.
     pub recipient: String,
     pub accepted: bool,
-    /// Why the recipient did not accept it.
+    /// The error, if the message was not accepted.
     pub error: Option<String>,
     /// The private IP address that the control plane's egress policy blocked.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub blocked_destination: Option<String>,
 }
 
-/// The new signing secret.
+/// A newly generated webhook signing secret.
 #[derive(Clone, Serialize, Deserialize)]
 #[cfg_attr(feature = "openapi", derive(utoipa::ToSchema))]
 pub struct NewSecret {
@@ -121,14 +125,15 @@ pub struct NewSecret {
 }
 debug_without_fields!(NewSecret);
 
-/// The enabled monitors whose outage would reach nobody.
+/// Enabled monitors whose alerts would not be delivered to anyone.
 #[derive(Debug, Clone, Default, Serialize, Deserialize)]
 #[cfg_attr(feature = "openapi", derive(utoipa::ToSchema))]
 pub struct ChannelCoverage {
-    /// How many monitors have no channel that works.
+    /// The number of monitors without a working channel.
     pub uncovered_count: usize,
-    /// The first 20 of them, by name.
+    /// The names of the first 20 monitors without a working channel.
     pub uncovered: Vec<String>,
-    /// The same in a sentence, with the channels that do not work. Null if every monitor has one that works.
+    /// A human-readable summary that also lists the broken channels. Null if every monitor has a
+    /// working channel.
     pub warning: Option<String>,
 }

@@ -1,4 +1,4 @@
-//! The results of checks.
+//! Check results.
 
 use crate::{Embedded, Timestamp, Word};
 use hyperverge_control_core::correlation::Verdict;
@@ -14,13 +14,14 @@ pub struct CheckResult {
     pub agent_id: String,
     /// The revision of the monitor that was checked.
     pub revision: i64,
-    /// The number of the interval in which it was planned.
+    /// The sequence number of the interval for which the check was scheduled.
     pub slot: i64,
-    /// The round of confirmation checks that it belongs to. Null for a regular check.
+    /// The ID of the confirmation round. Null for a scheduled check.
     pub burst_id: Option<Uuid>,
-    /// The number of the confirmation check in its region, from 1. 0 for a regular check.
+    /// The one-based position of a confirmation check within its round and region, or 0 for a
+    /// scheduled check.
     pub burst_index: i64,
-    /// When the check was planned, by the clock of the control plane.
+    /// When the check was scheduled to run, according to the control plane's clock.
     pub due_at: Timestamp,
     pub started_at: Timestamp,
     pub ended_at: Timestamp,
@@ -33,94 +34,96 @@ pub struct CheckResult {
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub blocked_destination: Option<String>,
     pub phases: Phases,
-    /// The address that was reached, or the last one that was tried.
+    /// The address that the check connected to, or the last one it tried.
     pub address: Option<String>,
-    /// The status of the protocol, such as the HTTP status.
+    /// The protocol's status code, such as the HTTP status.
     pub status: Option<i64>,
     pub certificate_expires_at: Option<Timestamp>,
-    /// The beginning of the answer, if the check failed.
+    /// The start of the response, if the check failed.
     pub sample: Option<String>,
     pub redirects: i64,
     pub body_bytes: i64,
-    /// More results of this kind of check, such as the HTTP version, certificate, DNS answers or
-    /// packet loss.
+    /// Protocol-specific details, such as the HTTP version, certificate, DNS answers or packet
+    /// loss.
     #[cfg_attr(feature = "openapi", schema(value_type = Option<Details>))]
     pub details: Option<Embedded<Details>>,
-    /// Whether the times are wrong, because the agent's host has had no contact with the control
-    /// plane since it started.
+    /// Whether the timestamps are unreliable, because the agent had not reached the control plane
+    /// since its host booted.
     pub undated: bool,
-    /// The trace that the check has named in `traceparent`, 32 hex digits.
+    /// The trace ID sent in the `traceparent` header, as 32 hex digits.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub trace_id: Option<String>,
-    /// The page of that trace, if the monitor has a `trace_url`.
+    /// A link to the trace, if the monitor has a `trace_url`.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub trace_url: Option<String>,
 }
 
 impl CheckResult {
-    /// The link to its trace, or else the id.
+    /// Returns the trace URL, falling back to the trace ID.
     pub fn trace(&self) -> Option<&str> {
         self.trace_url.as_deref().or(self.trace_id.as_deref())
     }
 
-    /// The same, unless the check succeeded.
+    /// Returns the trace URL or ID, or `None` if the check succeeded.
     pub fn trace_of_failure(&self) -> Option<&str> {
-        self.trace().filter(|_| !self.outcome.is(Outcome::Ok))
+        if self.outcome.is(Outcome::Ok) { None } else { self.trace() }
     }
 }
 
-/// The duration of each phase, in milliseconds. Null for a phase that did not happen.
+/// The duration of each phase, in milliseconds. Null for a phase that did not run.
 #[derive(Debug, Clone, Serialize, Deserialize)]
 #[cfg_attr(feature = "openapi", derive(utoipa::ToSchema))]
 pub struct Phases {
     pub resolve: Option<f64>,
     pub connect: Option<f64>,
     pub tls: Option<f64>,
-    /// From the end of the request to the first byte of the answer.
+    /// Time from sending the request to receiving the first byte of the response.
     pub processing: Option<f64>,
     pub transfer: Option<f64>,
 }
 
-/// The results of one check from each region.
+/// The results of running a check once in each region.
 #[derive(Debug, Clone, Serialize, Deserialize)]
 #[cfg_attr(feature = "openapi", derive(utoipa::ToSchema))]
 pub struct Check {
-    /// The verdict if all further checks had the same results: `up`, `degraded`, `down` or
-    /// `unknown`.
+    /// The verdict that the monitor would reach if these results persisted: `up`, `degraded`,
+    /// `down` or `unknown`.
     #[cfg_attr(feature = "openapi", schema(value_type = Verdict))]
     pub verdict: Word<Verdict>,
-    /// One check from each region, sorted by region.
+    /// One result per region, sorted by region.
     pub items: Vec<CheckResult>,
     pub missing: Vec<MissingRegion>,
-    /// Only with `preview=true`, in the whole answer, if a region got an HTTP answer.
+    /// A preview of the HTTP response. Included only in the complete result, when `preview=true`
+    /// and a region received an HTTP response.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub preview: Option<Preview>,
 }
 
-/// The HTTP answers that one region got. A failing region is preferred.
+/// The HTTP responses received by one region. A failing region is chosen if there is one.
 #[derive(Debug, Clone, Serialize, Deserialize)]
 #[cfg_attr(feature = "openapi", derive(utoipa::ToSchema))]
 pub struct Preview {
     pub region: String,
-    /// The last answer, or that of each step of a flow.
+    /// The final response or, for a flow, the response to each step.
     pub answers: Vec<PreviewAnswer>,
 }
 
-/// An answer without cookies. `***` stands for secrets, taken values and fields with secret names.
+/// An HTTP response with cookies removed. Secrets, captured values and fields with sensitive names
+/// are replaced with `***`.
 #[derive(Debug, Clone, Serialize, Deserialize)]
 #[cfg_attr(feature = "openapi", derive(utoipa::ToSchema))]
 pub struct PreviewAnswer {
-    /// The name of the step, in a flow.
+    /// The name of the flow step, if any.
     pub step: Option<String>,
     pub status: u32,
     pub headers: Vec<AnswerHeader>,
-    /// Null if the check uses a stored or named secret, and you are no admin.
+    /// The response body. Null for non-admins if the check uses a stored or named secret.
     pub body: Option<String>,
-    /// Whether this is only the beginning of the body.
+    /// Whether the body was truncated.
     pub truncated: bool,
 }
 
-/// A region without a result.
+/// A region that did not return a result.
 #[derive(Debug, Clone, Serialize, Deserialize)]
 #[cfg_attr(feature = "openapi", derive(utoipa::ToSchema))]
 pub struct MissingRegion {

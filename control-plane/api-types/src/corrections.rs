@@ -1,4 +1,4 @@
-//! Corrections, with which people change uptime.
+//! Manual corrections to uptime history.
 
 #[cfg(feature = "openapi")]
 use crate::inputs;
@@ -11,46 +11,48 @@ use serde::{Deserialize, Serialize};
 use std::collections::BTreeMap;
 use uuid::Uuid;
 
-/// A new correction.
+/// A request to correct uptime history.
 #[derive(Debug, Clone, Serialize, Deserialize)]
 #[cfg_attr(feature = "openapi", derive(utoipa::ToSchema))]
 #[serde(deny_unknown_fields)]
 pub struct NewCorrection {
     pub kind: CorrectionKind,
-    /// The names of its monitors, also of deleted ones. Set this, `labels`, or both.
+    /// The names of the monitors to correct, which may include deleted monitors. Set this,
+    /// `labels`, or both.
     #[serde(default, deserialize_with = "slugs")]
     #[cfg_attr(feature = "openapi", schema(value_type = Vec<inputs::Slug>))]
     pub monitors: Vec<String>,
-    /// Selects the monitors that had all of these labels at that time.
+    /// Selects the monitors that had all of these labels during the corrected period.
     #[serde(default)]
     #[cfg_attr(feature = "openapi", schema(value_type = inputs::Labels))]
     pub labels: Labels,
     pub starts_at: Timestamp,
-    /// It must be in the past.
+    /// The end of the corrected period, which must be in the past.
     pub ends_at: Timestamp,
-    /// Status pages and reports show it, so write it for your customers.
+    /// The reason for the correction. Your customers see it on status pages and in reports.
     #[serde(deserialize_with = "trimmed")]
     #[cfg_attr(feature = "openapi", schema(value_type = inputs::Line))]
     pub reason: String,
 }
 
-/// A correction. It stays with its monitors, whatever names and labels they get.
+/// An uptime correction. It continues to apply to the same monitors if their names or labels
+/// change.
 #[derive(Debug, Clone, Serialize, Deserialize)]
 #[cfg_attr(feature = "openapi", derive(utoipa::ToSchema))]
 pub struct Correction {
     #[serde(flatten)]
     pub span: CorrectedSpan,
-    /// As in the request.
+    /// The monitor names given when the correction was created.
     pub monitors: Vec<String>,
-    /// As in the request.
+    /// The labels given when the correction was created.
     pub labels: BTreeMap<String, String>,
-    /// How many monitors it corrects.
+    /// The number of monitors that the correction applies to.
     pub monitor_count: i64,
     pub created_by: Uuid,
     pub created_at: Timestamp,
 }
 
-/// The time that a correction changes, and why.
+/// A correction's time range and reason.
 #[derive(Debug, Clone, Serialize, Deserialize)]
 #[cfg_attr(feature = "openapi", derive(utoipa::ToSchema))]
 pub struct CorrectedSpan {

@@ -11,51 +11,51 @@ use uuid::Uuid;
 pub struct DeadLetter {
     pub id: Uuid,
     pub incident_id: Uuid,
-    /// `opened`, `widened` or `resolved`.
+    /// `opened`, `widened` (escalated) or `resolved`.
     #[cfg_attr(feature = "openapi", schema(value_type = String, example = "opened"))]
     pub kind: Word<NoticeKind>,
-    /// What the incident is about.
+    /// The subject of the incident, such as a monitor.
     pub subject: String,
     pub summary: String,
     pub channel_id: Uuid,
     pub channel: String,
     /// The address of the recipient. Empty for channels with a single recipient.
     pub recipient: String,
-    /// `dead`, or `pending` after you resent it.
+    /// `dead`, or `pending` after the notification has been resent.
     pub state: String,
-    /// The number of attempts since it was created or resent.
+    /// The number of delivery attempts since the notification was created or resent.
     pub attempts: u32,
     pub last_error: Option<String>,
-    /// Whether an attempt was sent and not answered, so that it may have arrived.
+    /// Whether an attempt got no response, so the notification may have been delivered after all.
     pub may_have_arrived: bool,
     pub created_at: Timestamp,
-    /// When it became a dead letter.
+    /// When the notification became a dead letter.
     pub dead_at: Option<Timestamp>,
-    /// When it was last resent.
+    /// When the notification was last resent.
     pub replayed_at: Option<Timestamp>,
 }
 
-/// The dead letters to resend. `{}` means all.
+/// Filters that select the dead letters to resend. An empty object selects all of them.
 #[derive(Debug, Clone, Default, Serialize, Deserialize)]
 #[cfg_attr(feature = "openapi", derive(utoipa::ToSchema), schema(as = Replay))]
 #[serde(deny_unknown_fields, default)]
 pub struct ResendRequest {
-    /// Only those of this channel, by name.
+    /// Selects dead letters for the channel with this name.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub channel: Option<String>,
-    /// Only those that became dead letters at this time or later.
+    /// Selects notifications that became dead letters at or after this time.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub from: Option<Timestamp>,
-    /// Only those that became dead letters before this time.
+    /// Selects notifications that became dead letters before this time.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub to: Option<Timestamp>,
 }
 
-/// The number of resent notifications.
+/// The result of resending dead letters.
 #[derive(Debug, Clone, Serialize, Deserialize)]
 #[cfg_attr(feature = "openapi", derive(utoipa::ToSchema), schema(as = Replayed))]
 pub struct ResendResult {
     pub replayed: u64,
-    /// Disabled channels. Their dead letters were not resent.
+    /// Channels whose dead letters were skipped because the channel is disabled.
     pub disabled_channels: Vec<String>,
 }

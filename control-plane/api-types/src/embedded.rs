@@ -1,12 +1,13 @@
-//! A part of an answer that clients read as plain JSON.
+//! A wrapper for response fields that clients read as untyped JSON.
 
 use serde::{Deserialize, Deserializer, Serialize};
 use serde_json::Value;
 
-/// The control plane writes a `T`, and a client reads JSON.
+/// A value that the control plane serialises as a `T`, but that clients deserialise as untyped
+/// JSON.
 ///
-/// Types such as `Policy` also read requests, so they refuse unknown fields. A client that parsed
-/// them would fail on the answers of a newer control plane.
+/// Types such as `Policy` reject unknown fields, because they are also used in requests. A client
+/// that parsed them would fail on responses from a newer control plane.
 #[derive(Debug, Clone, Serialize)]
 #[serde(untagged)]
 pub enum Embedded<T> {
@@ -14,7 +15,7 @@ pub enum Embedded<T> {
     Json(Value),
 }
 
-/// Null, for a field that an older control plane does not send.
+/// Defaults to null, for fields that older control planes do not send.
 impl<T> Default for Embedded<T> {
     fn default() -> Self {
         Self::Json(Value::Null)

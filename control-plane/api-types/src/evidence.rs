@@ -1,22 +1,22 @@
-//! The evidence of an incident: a failed check beside a successful one.
+//! Incident evidence, which compares a failed check with a successful one.
 
 use crate::{CheckResult, Phases};
 use hyperverge_control_core::post_mortem::Evidence;
 use serde::{Deserialize, Serialize};
 
-/// A failed check of an incident, and a successful one to compare it with.
+/// A failed check from an incident, and a successful check for comparison.
 #[derive(Debug, Clone, Serialize, Deserialize)]
 #[cfg_attr(feature = "openapi", derive(utoipa::ToSchema))]
 pub struct IncidentEvidence {
-    /// A failed or degraded check with the incident's cause. Null if the incident is not about
-    /// failed checks, or if its results are deleted.
+    /// A failed or degraded check that matches the incident's cause. Null if the incident was not
+    /// caused by failed checks, or if its results have been deleted.
     pub failed: Option<CheckResult>,
-    /// The next check of a region that was healthy. Without such a region it is the last success
-    /// before the failure, which has an earlier `due_at`.
+    /// The next check from a healthy region. If no region was healthy, this is the last successful
+    /// check before the failure, and so has an earlier `due_at`.
     pub healthy: Option<CheckResult>,
 }
 
-/// The parts of a check's `details` that the comparison shows.
+/// The subset of a check's `details` shown in the comparison.
 #[derive(Default, Deserialize)]
 #[serde(default)]
 struct ShownDetails {
@@ -44,15 +44,17 @@ struct Certificate {
 }
 
 impl IncidentEvidence {
-    /// Both checks as texts, for the command line and the post-mortem.
+    /// Formats the two checks side by side, for the CLI and post-mortems.
     pub fn comparison(&self) -> Option<Evidence> {
         let failed = self.failed.as_ref()?;
         let healthy = self.healthy.as_ref();
+
         let mut others = healthy.into_iter().flat_map(facts).map(|(_, text)| text);
         let rows = facts(failed).into_iter().map(|(name, text)| {
             (name, [text.unwrap_or_default(), others.next().flatten().unwrap_or_default()])
         });
         let headers = details(failed).http.headers.into_iter();
+
         Some(Evidence {
             is_healthy_earlier: healthy.is_some_and(|healthy| healthy.due_at < failed.due_at),
             facts: rows.filter(|(_, texts)| texts.iter().any(|text| !text.is_empty())).collect(),

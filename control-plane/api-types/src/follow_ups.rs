@@ -1,49 +1,52 @@
-//! What happens next to an open incident.
+//! Upcoming escalations, reminders and flap resolution for open incidents.
 
 use crate::{ActiveSuppression, Timestamp};
 use hyperverge_protocol::duration::Span;
 use serde::{Deserialize, Serialize};
 
-/// Why an incident stays open although its monitor is up at times.
+/// The state of an incident that is kept open because its monitor is flapping.
 #[derive(Debug, Clone, Serialize, Deserialize)]
 #[cfg_attr(feature = "openapi", derive(utoipa::ToSchema), schema(as = IncidentFlapping))]
 pub struct Flapping {
-    /// The monitor flaps from this many openings and resolutions within `within`.
+    /// The number of times the incident must open or resolve during the `within` window to be
+    /// considered flapping.
     pub changes: u32,
     pub within: Span,
-    /// How long it must be up without a break.
+    /// How long the monitor must stay up continuously for the incident to resolve.
     pub settle: Span,
-    /// When the incident resolves if the monitor stays up. Null while the monitor is not up.
+    /// When the incident will resolve if the monitor stays up. Null if the monitor is not currently
+    /// up.
     pub resolves_at: Option<Timestamp>,
 }
 
-/// What is sent next about an incident and the group that it leads, if nothing changes.
+/// The next notifications due for an incident and any group that it leads, assuming that nothing
+/// changes.
 #[derive(Debug, Clone, Serialize, Deserialize)]
 #[cfg_attr(feature = "openapi", derive(utoipa::ToSchema))]
 pub struct IncidentFollowUps {
-    /// How many of these incidents are open and not acknowledged.
+    /// The number of open incidents that have not been acknowledged.
     pub unacknowledged: usize,
-    /// How many of them are open and acknowledged.
+    /// The number of open incidents that have been acknowledged.
     pub acknowledged: usize,
-    /// Set if all open ones are suppressed now.
+    /// The active suppression, if all of the open incidents are currently suppressed.
     pub suppression: Option<ActiveSuppression>,
-    /// The next step of an escalation within 8 days.
+    /// The next escalation step, if one is due within 8 days.
     pub escalation: Option<FollowUp>,
-    /// The next reminder within 8 days.
+    /// The next reminder, if one is due within 8 days.
     pub reminder: Option<FollowUp>,
 }
 
-/// Notifications that are sent unless somebody acknowledges the incident.
+/// A notification that will be sent unless the incident is acknowledged.
 #[derive(Debug, Clone, Serialize, Deserialize)]
 #[cfg_attr(feature = "openapi", derive(utoipa::ToSchema))]
 pub struct FollowUp {
     pub at: Timestamp,
-    /// The names of the channels.
+    /// The names of the channels to be notified.
     pub channels: Vec<String>,
-    /// Those of `channels` that are disabled. Their notifications become dead letters.
+    /// The subset of `channels` that are disabled. Their notifications become dead letters.
     pub disabled_channels: Vec<String>,
-    /// The route that escalates. Null for a reminder.
+    /// The route that defines the escalation. Null for a reminder.
     pub route: Option<String>,
-    /// The number of its step, from 1.
+    /// The escalation step, starting from 1.
     pub step: Option<usize>,
 }

@@ -1,4 +1,4 @@
-//! Deployment gates: `POST /tests` checks many monitors now, and stores nothing.
+//! Deployment gates. `POST /tests` runs a set of monitors immediately, without storing the results.
 
 use crate::Check;
 use hyperverge_control_core::notification::Labels;
@@ -6,52 +6,54 @@ use hyperverge_protocol::problem::FieldProblem;
 use serde::{Deserialize, Serialize};
 use serde_json::Value;
 
-/// The most monitors of one test.
+/// Maximum number of monitors in a test run.
 pub const TESTED_MONITORS: usize = 1_000;
 
-/// The monitors to check. It needs one of `monitors`, `labels` and `specs`.
+/// The monitors to run. At least one of `monitors`, `labels` and `specs` is required.
 #[derive(Debug, Clone, Default, Serialize, Deserialize)]
 #[cfg_attr(feature = "openapi", derive(utoipa::ToSchema))]
 #[serde(deny_unknown_fields, default)]
 pub struct NewTest {
-    /// Stored monitors, by name or id.
+    /// The names or IDs of existing monitors.
     pub monitors: Vec<String>,
-    /// Also the stored monitors that have all these labels.
+    /// Adds the existing monitors that have all of these labels.
     #[cfg_attr(feature = "openapi", schema(value_type = crate::inputs::Labels))]
     pub labels: Labels,
-    /// Monitors that need not be stored, as `POST /monitors` takes them. `__redacted__` stands for a
-    /// secret of the stored monitor with the same name.
+    /// Inline monitor definitions, in the format accepted by `POST /monitors`. `__redacted__`
+    /// refers to the corresponding secret of the existing monitor with the same name.
     #[cfg_attr(feature = "openapi", schema(value_type = Vec<Object>))]
     pub specs: Vec<Value>,
-    /// Named secrets for this test, which need not be stored. One without a value or a source of its
-    /// own, or with `__redacted__`, stands for the stored secret of that name.
+    /// Inline named secrets for this test run. An entry with no value or source, or with the value
+    /// `__redacted__`, refers to the stored secret of the same name.
     #[serde(skip_serializing_if = "Vec::is_empty")]
     pub secrets: Vec<crate::NewNamedSecret>,
-    /// Replaces scheme, host and port of each target that is a URL. Its path comes before theirs.
+    /// Overrides the scheme, host and port of every URL target. Any path in this URL is prepended
+    /// to the target's path.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub base_url: Option<String>,
 }
 
-/// The results of a test.
+/// The results of a test run.
 #[derive(Debug, Clone, Serialize, Deserialize)]
 #[cfg_attr(feature = "openapi", derive(utoipa::ToSchema))]
 pub struct TestResult {
-    /// How many monitors the test has.
+    /// The number of monitors in the test run.
     pub total: usize,
-    /// In the order in which they ended.
+    /// The results, in order of completion.
     pub items: Vec<TestedMonitor>,
 }
 
-/// The result of one monitor. It has one of `check`, `errors` and `skipped`.
+/// The result for one monitor. One of `check`, `errors` or `skipped` is set.
 #[derive(Debug, Clone, Serialize, Deserialize)]
 #[cfg_attr(feature = "openapi", derive(utoipa::ToSchema))]
 pub struct TestedMonitor {
     pub name: String,
-    /// What was checked, without secrets.
+    /// The target that was checked, with secrets redacted.
     pub target: String,
     pub check: Option<Check>,
-    /// Why it cannot be checked. A gate must fail then.
+    /// Errors that prevented the check from running. A deployment gate must treat these as
+    /// failures.
     pub errors: Vec<FieldProblem>,
-    /// Why it needs no check: it is paused, or a job.
+    /// The reason that the monitor was skipped: it is either paused or a heartbeat monitor.
     pub skipped: Option<String>,
 }

@@ -1,23 +1,23 @@
-//! Jobs that report themselves.
+//! Heartbeat monitors and their pings.
 
 use crate::Timestamp;
 use serde::{Deserialize, Serialize};
 
-/// A job with its newest reports.
+/// A heartbeat monitor's ping URL and latest pings.
 #[derive(Clone, Serialize, Deserialize)]
 #[cfg_attr(feature = "openapi", derive(utoipa::ToSchema))]
 pub struct Heartbeat {
-    /// The URL that the job calls to report. Null for viewers, because everybody who knows it can
-    /// report.
+    /// The URL that the job pings. Null for viewers, because anyone who knows the URL can send
+    /// pings.
     pub url: Option<String>,
-    /// When the next report is due.
+    /// When the next ping is due.
     pub due_at: Timestamp,
-    /// The newest reports, the newest first.
+    /// The latest pings, most recent first.
     pub reports: Vec<JobReport>,
 }
 debug_without_fields!(Heartbeat);
 
-/// A report of a job.
+/// A ping received from a job.
 #[derive(Debug, Clone, Serialize, Deserialize)]
 #[cfg_attr(feature = "openapi", derive(utoipa::ToSchema))]
 pub struct JobReport {
@@ -29,11 +29,11 @@ pub struct JobReport {
     pub log: String,
 }
 
-/// The new address of a job.
+/// A heartbeat monitor's regenerated ping URL.
 #[derive(Clone, Serialize, Deserialize)]
 #[cfg_attr(feature = "openapi", derive(utoipa::ToSchema))]
 pub struct NewHeartbeatUrl {
-    /// The URL that the job calls to report.
+    /// The URL that the job pings.
     pub url: String,
 }
 debug_without_fields!(NewHeartbeatUrl);

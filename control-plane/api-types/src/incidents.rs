@@ -26,52 +26,53 @@ pub struct Incident {
     #[cfg_attr(feature = "openapi", schema(value_type = Severity))]
     pub severity: Word<Severity>,
     pub subject: IncidentSubject,
-    /// The incident in one sentence.
+    /// A one-sentence description of the incident.
     pub summary: String,
-    /// The state in each region at the last change of the incident.
+    /// The state of each region when the incident last changed.
     pub regions: Vec<IncidentRegion>,
-    /// When the quorum was reached. Below the quorum, when the first region failed.
+    /// When the quorum was reached or, if it has not been, when the first region failed.
     pub started_at: Timestamp,
     /// When HyperVerge opened the incident.
     pub opened_at: Timestamp,
     /// When HyperVerge closed the incident.
     pub resolved_at: Option<Timestamp>,
-    /// When the failure ended, by the checks. Its duration is this minus `started_at`. Null while
-    /// the incident is open.
+    /// When the failure ended according to the check results. Subtract `started_at` to get its
+    /// duration. Null while the incident is open.
     #[serde(default)]
     pub recovered_at: Option<Timestamp>,
-    /// How it ended. Null while the incident is open.
+    /// How the incident was resolved. Null while it is open.
     #[serde(default)]
     pub end: Option<IncidentEnd>,
-    /// Set while the incident is open and its monitor flaps.
+    /// Present while the incident is open and its monitor is flapping.
     #[serde(default)]
     pub flapping: Option<Flapping>,
     pub acknowledged_at: Option<Timestamp>,
     pub acknowledged_by: Option<Person>,
-    /// The reason that most regions give, as a code.
+    /// The machine-readable failure reason reported by the most regions.
     pub cause: Option<String>,
     /// The delivery error, if the subject is a failing channel.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub delivery_error: Option<String>,
-    /// The group, if the incident shares a cause with others.
+    /// The incident's group, if it shares a cause with other incidents.
     pub group: Option<GroupReference>,
-    /// Whether a receiver has accepted a notification that the quorum was reached.
+    /// Whether a notification that the quorum was reached has been delivered.
     pub paged: bool,
-    /// Whether a receiver has accepted a notification of the incident, also as a warning.
+    /// Whether any notification about the incident has been delivered, including warnings.
     #[serde(default)]
     pub notified: bool,
-    /// The routes from the regions, if connecting failed. Only `GET /incidents/{id}` has them.
+    /// Traceroutes from each region, for connection failures. Returned only by
+    /// `GET /incidents/{id}`.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     pub paths: Vec<RegionPath>,
 }
 
-/// How an incident ended.
+/// Describes how an incident was resolved.
 #[derive(Debug, Clone, Serialize, Deserialize)]
 #[cfg_attr(feature = "openapi", derive(utoipa::ToSchema))]
 pub struct IncidentEnd {
     #[cfg_attr(feature = "openapi", schema(value_type = EndKind))]
     pub kind: Word<EndKind>,
-    /// Why, unless it recovered.
+    /// The reason that the incident was closed, if the subject did not recover.
     #[cfg_attr(feature = "openapi", schema(value_type = Option<Ending>))]
     pub reason: Option<Word<Ending>>,
 }
@@ -82,7 +83,7 @@ impl From<EndFacts> for IncidentEnd {
     }
 }
 
-/// What an incident is about.
+/// The monitor, agent or other resource that an incident concerns.
 #[derive(Debug, Clone, Serialize, Deserialize)]
 #[cfg_attr(feature = "openapi", derive(utoipa::ToSchema))]
 pub struct IncidentSubject {
@@ -92,7 +93,7 @@ pub struct IncidentSubject {
     pub name: String,
 }
 
-/// The state in one region.
+/// The state of an incident's subject in one region.
 #[derive(Debug, Clone, Serialize, Deserialize)]
 #[cfg_attr(feature = "openapi", derive(utoipa::ToSchema))]
 pub struct IncidentRegion {
@@ -103,7 +104,7 @@ pub struct IncidentRegion {
     pub message: Option<String>,
 }
 
-/// The likeliest common cause of a group.
+/// The most likely common cause of a group's incidents.
 #[derive(Debug, Clone, Serialize, Deserialize)]
 #[cfg_attr(feature = "openapi", derive(utoipa::ToSchema))]
 pub struct GroupCause {
@@ -113,20 +114,20 @@ pub struct GroupCause {
     pub value: String,
 }
 
-/// The group of an incident.
+/// The group that an incident belongs to.
 #[derive(Debug, Clone, Serialize, Deserialize)]
 #[cfg_attr(feature = "openapi", derive(utoipa::ToSchema))]
 pub struct GroupReference {
     pub id: Uuid,
     pub cause: GroupCause,
-    /// The cause in one sentence.
+    /// A one-sentence description of the cause.
     pub summary: String,
     /// `open` or `resolved`.
     #[cfg_attr(feature = "openapi", schema(value_type = GroupState))]
     pub state: Word<GroupState>,
 }
 
-/// An incident of a group.
+/// An incident that belongs to a group.
 #[derive(Debug, Clone, Serialize, Deserialize)]
 #[cfg_attr(feature = "openapi", derive(utoipa::ToSchema))]
 pub struct GroupMember {
@@ -144,55 +145,56 @@ pub struct GroupMember {
     pub started_at: Timestamp,
     /// When HyperVerge closed the incident.
     pub resolved_at: Option<Timestamp>,
-    /// When the failure ended, by the checks. Its duration is this minus `started_at`. Null while
-    /// the incident is open.
+    /// When the failure ended according to the check results. Subtract `started_at` to get its
+    /// duration. Null while the incident is open.
     #[serde(default)]
     pub recovered_at: Option<Timestamp>,
-    /// How it ended. Null while the incident is open.
+    /// How the incident was resolved. Null while it is open.
     #[serde(default)]
     pub end: Option<IncidentEnd>,
 }
 
-/// A person of the organisation.
+/// A user in the organisation.
 #[derive(Debug, Clone, Serialize, Deserialize)]
 #[cfg_attr(feature = "openapi", derive(utoipa::ToSchema))]
 pub struct Person {
     pub id: Uuid,
-    /// Null if the person was removed.
+    /// The user's email address. Null if the user has been removed.
     pub email: Option<String>,
-    /// The name that somebody without an account gave on the page of a notification's link.
+    /// The name entered by someone without an account who followed the link in a notification.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub name: Option<String>,
 }
 
-/// An event in the timeline of an incident.
+/// An event in an incident's timeline.
 #[derive(Debug, Clone, Serialize, Deserialize)]
 #[cfg_attr(feature = "openapi", derive(utoipa::ToSchema))]
 pub struct IncidentEvent {
-    /// Its number, from 1 without gaps.
+    /// The event's sequence number. Numbers start at 1 and have no gaps.
     pub number: i64,
     pub at: Timestamp,
-    /// `opened`, `widened` (it got worse), `narrowed`, `changed`, `held` (a notification or the end
-    /// waits), `grouped`, `paged` (notifications were queued), `acknowledged`, `unacknowledged`,
-    /// `comment`, `resolved` or `corrected` (late results moved its start or its end).
+    /// `opened`, `widened` (the incident got worse), `narrowed`, `changed`, `held` (a notification
+    /// or the resolution was delayed), `grouped`, `paged` (notifications were queued),
+    /// `acknowledged`, `unacknowledged`, `comment`, `resolved` or `corrected` (late results changed
+    /// the start or end time).
     pub kind: String,
     #[cfg_attr(feature = "openapi", schema(value_type = Verdict))]
     pub verdict: Word<Verdict>,
     #[cfg_attr(feature = "openapi", schema(value_type = Scope))]
     pub scope: Word<Scope>,
-    /// The event in one sentence.
+    /// A one-sentence description of the event.
     pub summary: String,
-    /// The input of the decision, and its reasons.
+    /// The data and reasoning behind the decision.
     #[cfg_attr(feature = "openapi", schema(value_type = Object))]
     pub evidence: serde_json::Value,
 }
 
-/// A new comment.
+/// A request to comment on an incident.
 #[derive(Debug, Clone, Serialize, Deserialize)]
 #[cfg_attr(feature = "openapi", derive(utoipa::ToSchema))]
 #[serde(deny_unknown_fields)]
 pub struct NewComment {
-    /// Plain text of 1 to 4000 characters. It can have several lines.
+    /// Plain text of 1 to 4000 characters. Line breaks are allowed.
     #[cfg_attr(feature = "openapi", schema(min_length = 1, max_length = 4000))]
     pub text: String,
 }

@@ -1,7 +1,7 @@
-//! Exact schemas of values that clients send.
+//! Precise OpenAPI schemas for request fields.
 //!
-//! They exist only for the document. A field uses one with `#[schema(value_type = …)]`. Other code
-//! checks the values. To add a schema, add a line to `inputs!`.
+//! These types only affect the OpenAPI document; values are validated elsewhere. Apply one to a
+//! field with `#[schema(value_type = …)]`. To add a schema, add an entry to `inputs!`.
 
 use hyperverge_control_core::notification::limits::{
     CHANNEL_KEY_CHARS, EMAIL_BYTES, EMAIL_RECIPIENTS, MATCH_LABELS, PHONE_RECIPIENTS,
@@ -18,7 +18,7 @@ use utoipa::openapi::schema::{
 use utoipa::openapi::{Ref, RefOr, Schema, SchemaFormat, Type};
 use utoipa::{PartialSchema, ToSchema};
 
-/// `192.0.2.0/24` or `fd00::/8`.
+/// Matches a network such as `192.0.2.0/24` or `fd00::/8`.
 const NETWORK: &str = "^(((25[0-5]|2[0-4][0-9]|1[0-9][0-9]|[1-9]?[0-9])\\.){3}(25[0-5]|2[0-4][0-9]|1[0-9][0-9]|[1-9]?[0-9])\
     (/(3[0-2]|[12]?[0-9]))?|([0-9a-f]{1,4}:){1,6}:(/(12[0-8]|1[01][0-9]|[1-9]?[0-9]))?)$";
 
@@ -49,23 +49,23 @@ inputs! {
     /// A monitor's name, or `*` for every monitor.
     MonitorPattern = ObjectBuilder::new().schema_type(Type::String)
         .pattern(Some("^\\s*(\\*|[\\s._-]*[A-Za-z0-9][A-Za-z0-9\\s._-]*)\\s*$"));
-    /// One line of text that is not blank.
+    /// A single, non-blank line of text.
     Line = text(1, SUPPRESSION_TEXT_CHARS)
         .pattern(Some("^[^\\x00-\\x1f\\x7f-\\x9f]*[^\\x00-\\x1f\\x7f-\\x9f\\s][^\\x00-\\x1f\\x7f-\\x9f]*$"));
-    /// One line of text on a status page.
+    /// A single line of text shown on a status page.
     Title = text(1, TITLE_CHARS)
         .pattern(Some("^[^\\x00-\\x1f\\x7f-\\x9f]*[^\\x00-\\x1f\\x7f-\\x9f\\s][^\\x00-\\x1f\\x7f-\\x9f]*$"));
-    /// Text that is not blank. It can have several lines.
+    /// Non-blank text, which may span multiple lines.
     Text = text(1, UPDATE_CHARS)
         .pattern(Some("^[^\\x00-\\x08\\x0b\\x0c\\x0e-\\x1f\\x7f-\\x9f]*[^\\x00-\\x1f\\x7f-\\x9f\\s][^\\x00-\\x08\\x0b\\x0c\\x0e-\\x1f\\x7f-\\x9f]*$"));
-    /// A host name, or an empty text.
+    /// A host name or an empty string.
     HostName = ObjectBuilder::new().schema_type(Type::String).max_length(Some(253))
         .pattern(Some("^(([a-z0-9]([a-z0-9-]{0,20}[a-z0-9])?\\.){1,5}[a-z]{2,20})?$"));
     /// A day of each month, such as `first sunday`, `last friday`, `15` or `last day`.
     MonthDay = ObjectBuilder::new().schema_type(SchemaType::from_iter([Type::String, Type::Integer]));
-    /// A network or an address, such as `192.0.2.0/24`.
+    /// An IP address or a network, such as `192.0.2.0/24`.
     Network = ObjectBuilder::new().schema_type(Type::String).pattern(Some(NETWORK));
-    /// Names with values, such as `{"team": "payments"}`.
+    /// Key-value pairs, such as `{"team": "payments"}`.
     Labels = ObjectBuilder::new()
         .schema_type(Type::Object)
         .additional_properties(Some(label()))
@@ -73,7 +73,7 @@ inputs! {
         .max_properties(Some(MATCH_LABELS));
     /// The verdict of a failing monitor.
     FailingVerdict = words(["down", "degraded"]);
-    /// The kind of a channel.
+    /// The type of a notification channel.
     ChannelKind = words(Kind::VARIANTS.iter().map(|kind| kind.as_str()));
     /// Your own `title` (one line) and `text`. Placeholders are fields of a webhook's `data`, such as `{{verdict}}`, and more.
     Templates = ObjectBuilder::new()
@@ -81,7 +81,7 @@ inputs! {
         .property("title", text(0, TEMPLATE_CHARS))
         .property("text", text(0, TEMPLATE_CHARS))
         .additional_properties(Some(AdditionalProperties::<Schema>::FreeForm(false)));
-    /// The settings of a channel. Each kind has its own fields.
+    /// A channel's settings. The fields depend on its kind.
     ChannelConfig = Kind::VARIANTS.iter().fold(AnyOfBuilder::new(), |all, kind| all.item(config(*kind)));
 }
 
@@ -102,7 +102,7 @@ fn words(words: impl IntoIterator<Item = &'static str>) -> ObjectBuilder {
     ObjectBuilder::new().schema_type(Type::String).enum_values(Some(words))
 }
 
-/// The schema of a kind's `config`.
+/// Returns the schema of `config` for a channel kind.
 fn config(kind: Kind) -> ObjectBuilder {
     let object = ObjectBuilder::new()
         .schema_type(Type::Object)
@@ -125,7 +125,8 @@ fn field(object: ObjectBuilder, name: &str, form: FieldForm) -> ObjectBuilder {
         FieldForm::Json => {
             object.property(name, ObjectBuilder::new().schema_type(SchemaType::AnyValue))
         }
-        // A reference, because client generators make one class for each schema.
+        // Reference the shared schema, because client generators would create a separate class for
+        // each inline copy.
         FieldForm::Texts => object.property(name, Ref::from_schema_name("Labels")),
         FieldForm::Optional(form) => field(object, name, *form),
     }

@@ -1,18 +1,22 @@
-//! The requests and answers of the REST API that the control plane and the command line share.
+//! REST API request and response types shared by the control plane and the CLI.
 //!
-//! Both use the same structs, so the compiler finds a field that only one of them knows. Types that
-//! only the control plane uses stay beside their handlers. The feature `openapi` adds the schemas.
+//! Sharing the structs lets the compiler catch any mismatch between the two. Types used only by the
+//! control plane live next to their handlers. The `openapi` feature adds OpenAPI schemas.
 //!
-//! A command line must read the answers of older and newer control planes. So in an answer:
+//! There is roughly one module per resource. Start with `monitors` or `incidents`; `page` and
+//! `problem` define pagination and errors.
 //!
-//! | a field with | has |
+//! The CLI must be able to read responses from both older and newer control planes, so response
+//! fields follow these conventions:
+//!
+//! | Field | Representation |
 //! |---|---|
-//! | a word of a closed list | a [`Word`], and the enum as its `value_type` |
-//! | a word of a list that will grow | a `String` in the schema, so that generated clients keep working |
-//! | a type that refuses unknown fields | an [`Embedded`] |
-//! | no value in a released version | an `Option`, or `#[serde(default)]` |
+//! | Enum with a fixed set of values | [`OpenEnum`], with the enum as its `value_type` |
+//! | Enum that will gain values | `String` in the schema, so that generated clients keep working |
+//! | Type that rejects unknown fields | [`Embedded`] |
+//! | Absent from a released version | `Option` or `#[serde(default)]` |
 
-/// Implements `Debug` for a type with a secret.
+/// Implements `Debug` without printing any fields, for types that contain secrets.
 macro_rules! debug_without_fields {
     ($type:ident) => {
         impl std::fmt::Debug for $type {

@@ -1,4 +1,4 @@
-//! Monitors, and their states.
+//! Monitors and their states.
 
 use crate::{Embedded, Phases, Timestamp, Word};
 use hyperverge_control_core::correlation::{RegionState as RegionHealth, Scope, Verdict};
@@ -7,8 +7,9 @@ use hyperverge_protocol::outcome::Details;
 use serde::{Deserialize, Serialize};
 use uuid::Uuid;
 
-/// A monitor. `__redacted__` stands for a secret. Send it back to keep the secret.
-// Clients read it with a `MonitorOutline`, because `MonitorSpec` refuses unknown fields.
+/// A monitor. Secrets are replaced with `__redacted__`, which you can send back in an update to
+/// leave them unchanged.
+// Clients use `MonitorOutline` for `S`, because `MonitorSpec` rejects unknown fields.
 #[derive(Debug, Clone, Serialize, Deserialize)]
 #[cfg_attr(feature = "openapi", derive(utoipa::ToSchema))]
 #[cfg_attr(feature = "openapi", schema(bound = ""))]
@@ -17,22 +18,22 @@ pub struct Monitor<S = MonitorSpec> {
     #[serde(flatten)]
     #[cfg_attr(feature = "openapi", schema(value_type = MonitorSpec))]
     pub spec: S,
-    /// Increases with each change.
+    /// Incremented on every update.
     pub revision: i64,
     pub created_at: Timestamp,
     pub updated_at: Timestamp,
     pub state: MonitorState,
-    /// Regions in which no agent can run the monitor, with the reason. Only answers to changes have
-    /// it.
+    /// Warnings about regions in which no agent can run the monitor. Returned only when the monitor
+    /// is created or updated.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     #[cfg_attr(feature = "openapi", schema(required = false))]
     pub warnings: Vec<String>,
-    /// The source whose files describe it. Absent if it was made by hand.
+    /// The source that manages this monitor as code. Omitted if it was created manually.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub source: Option<String>,
 }
 
-/// The fields of a [`MonitorSpec`] that clients read.
+/// The subset of [`MonitorSpec`] that clients need.
 #[derive(Debug, Clone, Deserialize)]
 pub struct MonitorOutline {
     pub name: String,
@@ -47,29 +48,29 @@ fn yes() -> bool {
     true
 }
 
-/// What names a monitor.
+/// The resources that reference a monitor.
 #[derive(Debug, Clone, Default, Serialize, Deserialize)]
 #[cfg_attr(feature = "openapi", derive(utoipa::ToSchema))]
 pub struct MonitorReferences {
     pub items: Vec<MonitorReference>,
-    /// True if more than 100 monitors depend on it. The others are left out.
+    /// True if more than 100 monitors depend on this monitor, in which case only 100 are listed.
     pub truncated: bool,
 }
 
-/// A resource that names a monitor.
+/// A resource that references a monitor.
 #[derive(Debug, Clone, Serialize, Deserialize)]
 #[cfg_attr(feature = "openapi", derive(utoipa::ToSchema))]
 pub struct MonitorReference {
-    /// `status-page`, `maintenance-window`, `silence`, `objective`, `report-schedule`,
-    /// or `monitor` for one that depends on it.
+    /// `status-page`, `maintenance-window`, `silence`, `objective`, `report-schedule`, or `monitor`
+    /// (a dependent monitor).
     pub kind: String,
     pub id: Uuid,
-    /// Its name, or the comment of a silence.
+    /// The resource's name or, for a silence, its comment.
     pub name: String,
 }
 
 impl MonitorReference {
-    /// What to tell people who delete the monitor.
+    /// Returns the warning shown to a user who deletes the referenced monitor.
     pub fn warning(&self) -> String {
         format!("the {} \"{}\" still names this monitor", self.kind.replace('-', " "), self.name)
     }
@@ -79,27 +80,27 @@ impl MonitorReference {
 #[derive(Debug, Clone, Serialize, Deserialize)]
 #[cfg_attr(feature = "openapi", derive(utoipa::ToSchema))]
 pub struct MonitorState {
-    /// `up`, `degraded`, `down`, or `unknown` without enough data.
+    /// `up`, `degraded`, `down`, or `unknown` if there is not enough data.
     #[cfg_attr(feature = "openapi", schema(value_type = Verdict))]
     pub verdict: Word<Verdict>,
-    /// `local`, `regional` or `global`. Null if no region fails.
+    /// `local`, `regional` or `global`. Null if no region is failing.
     #[cfg_attr(feature = "openapi", schema(value_type = Option<Scope>))]
     pub scope: Option<Word<Scope>>,
 }
 
-/// The verdict of a monitor, and its state in each region.
+/// A monitor's verdict and its state in each region.
 #[derive(Debug, Clone, Serialize, Deserialize)]
 #[cfg_attr(feature = "openapi", derive(utoipa::ToSchema))]
 pub struct MonitorRegions {
-    /// `up`, `degraded`, `down`, or `unknown` without enough data.
+    /// `up`, `degraded`, `down`, or `unknown` if there is not enough data.
     #[cfg_attr(feature = "openapi", schema(value_type = Verdict))]
     pub verdict: Word<Verdict>,
-    /// `local`, `regional` or `global`. Null if no region fails.
+    /// `local`, `regional` or `global`. Null if no region is failing.
     #[cfg_attr(feature = "openapi", schema(value_type = Option<Scope>))]
     pub scope: Option<Word<Scope>>,
-    /// When the monitor got this verdict.
+    /// When the verdict last changed.
     pub since: Timestamp,
-    /// All regions of the monitor, including those without data.
+    /// All of the monitor's regions, including those without data.
     pub items: Vec<RegionState>,
 }
 
@@ -108,31 +109,32 @@ pub struct MonitorRegions {
 #[cfg_attr(feature = "openapi", derive(utoipa::ToSchema))]
 pub struct RegionState {
     pub region: String,
-    /// `up`, `degraded`, `down`, or `unknown` without data about the target.
+    /// `up`, `degraded`, `down`, or `unknown` if the region has no data about the target.
     #[cfg_attr(feature = "openapi", schema(value_type = RegionHealth))]
     pub state: Word<RegionHealth>,
-    /// When the region got this state. Null if that was before the stored results.
+    /// When the region entered this state. Null if that predates the stored results.
     pub since: Option<Timestamp>,
-    /// When the newest check began.
+    /// When the latest check started.
     pub last_result_at: Option<Timestamp>,
-    /// Why the state is not `up`, as a code such as `connect_refused`. Without data it is `silent`
-    /// (no agent is online), `unassigned` (no agent can make this check), `pending` or `missed`.
+    /// A machine-readable reason that the state is not `up`, such as `connect_refused`. For a
+    /// region without data, it is `silent` (no agent is online), `unassigned` (no agent can run the
+    /// check), `pending` or `missed`.
     pub reason: Option<String>,
-    /// The reason in words.
+    /// A human-readable description of the reason.
     pub message: Option<String>,
     /// The private IP address or host name that the agent's egress policy blocked.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub blocked_destination: Option<String>,
-    /// Why the region does not count for the quorum, as a sentence. Null if it counts.
+    /// Explains why the region is excluded from the quorum. Null if it is included.
     #[serde(default)]
     pub no_vote: Option<String>,
-    /// The phases of the newest check.
+    /// The phase timings of the latest check.
     pub phases: Option<Phases>,
-    /// The duration of all phases of the newest check, in milliseconds. It does not include the
-    /// time that the agent itself needed.
+    /// The total response time of the latest check in milliseconds, excluding the agent's own
+    /// overhead.
     pub duration: Option<f64>,
-    /// More results of the newest check, such as the HTTP version, certificate, DNS answers or
-    /// packet loss.
+    /// Protocol-specific details of the latest check, such as the HTTP version, certificate, DNS
+    /// answers or packet loss.
     #[cfg_attr(feature = "openapi", schema(value_type = Option<Details>))]
     pub details: Option<Embedded<Details>>,
 }
@@ -147,6 +149,7 @@ mod tests {
         let spec = MonitorSpec::from_json(br#"{"name": "shop", "target": "https://shop.example"}"#);
         let mut sent = json!(spec.unwrap());
         sent["http"]["later"] = json!(true);
+
         let MonitorOutline { name, kind, target, enabled, .. } =
             MonitorOutline::deserialize(sent).unwrap();
         assert_eq!((name.as_str(), target.as_str()), ("shop", "https://shop.example"));

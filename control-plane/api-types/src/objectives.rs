@@ -1,4 +1,4 @@
-//! Objectives, with the state of their error budgets.
+//! Service level objectives (SLOs) and their error budgets.
 
 use crate::{Timestamp, Word};
 use hyperverge_control_core::objective::{Budget, ObjectiveStatus};
@@ -6,7 +6,7 @@ use serde::{Deserialize, Serialize};
 use std::collections::BTreeMap;
 use uuid::Uuid;
 
-/// An objective. `NewObjective` describes the fields that you set.
+/// A service level objective (SLO). See `NewObjective` for descriptions of the writable fields.
 #[derive(Debug, Clone, Serialize, Deserialize)]
 #[cfg_attr(feature = "openapi", derive(utoipa::ToSchema))]
 pub struct Objective {
@@ -15,7 +15,7 @@ pub struct Objective {
     pub title: Option<String>,
     pub monitors: Vec<String>,
     pub labels: BTreeMap<String, String>,
-    /// A percentage.
+    /// The SLO target, as a percentage.
     pub target: f64,
     pub latency: Option<String>,
     pub window: String,
@@ -23,52 +23,57 @@ pub struct Objective {
     pub count_maintenance: bool,
     pub alerts: bool,
     pub notify: Vec<String>,
-    /// Null for some seconds after a change, and if no scheduler has renewed it for 15 minutes.
+    /// The SLO's current state. Null for a few seconds after an update, or if no scheduler has
+    /// recalculated it in the last 15 minutes.
     pub state: Option<ObjectiveState>,
-    /// Increases with each change.
+    /// Incremented on every update.
     pub revision: i64,
     pub created_at: Timestamp,
     pub updated_at: Timestamp,
-    /// The source whose files describe it. Absent if it was made by hand.
+    /// The source that manages this SLO as code. Omitted if it was created manually.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub source: Option<String>,
 }
 
-/// An objective in its present window.
+/// The state of an SLO in its current window.
 #[derive(Debug, Clone, Serialize, Deserialize)]
 #[cfg_attr(feature = "openapi", derive(utoipa::ToSchema))]
 pub struct ObjectiveState {
-    /// When this was calculated.
+    /// When the state was calculated.
     pub at: Timestamp,
     pub from: Timestamp,
-    /// The end of the window. That of a month is in the future.
+    /// The end of the window. For a calendar month, this is in the future.
     pub to: Timestamp,
     pub budget: ErrorBudget,
-    /// `budget.left` at evenly spaced moments between `from` and `at`. Null before the first data.
+    /// Samples of `budget.left` at even intervals between `from` and `at`. Samples from before the
+    /// first data are null.
     pub curve: Vec<Option<f64>>,
-    /// By window: `1h`, `6h`, `1d` and `3d`. At 1, the budget lasts exactly. Null without data.
+    /// Burn rates keyed by window: `1h`, `6h`, `1d` and `3d`. A rate of 1 consumes exactly the
+    /// whole budget. Null if there is no data.
     pub burn_rates: BTreeMap<String, Option<f64>>,
-    /// The monitors that it selects now.
+    /// The number of monitors that the SLO currently selects.
     pub monitors: usize,
-    /// Those of them that are paused or have no data now. The others decide without them.
+    /// The number of selected monitors that are paused or have no data. The SLO is calculated from
+    /// the remaining monitors.
     pub monitors_without_data: usize,
-    /// Its open incident.
+    /// The ID of the SLO's open incident, if any.
     pub incident: Option<Uuid>,
 }
 
-/// How an objective has done over some time.
+/// An SLO's compliance and error budget over a period.
 #[derive(Debug, Clone, Serialize, Deserialize)]
 #[cfg_attr(feature = "openapi", derive(utoipa::ToSchema))]
 pub struct ErrorBudget {
     #[cfg_attr(feature = "openapi", schema(value_type = ObjectiveStatus))]
     pub status: Word<ObjectiveStatus>,
-    /// The share of good time, from 0 to 1, rounded down. Null without data.
+    /// The fraction of good time, from 0 to 1, rounded down. Null if there is no data.
     pub achieved: Option<f64>,
-    /// The same without corrections.
+    /// The fraction of good time before manual corrections.
     pub measured: Option<f64>,
-    /// The share of the budget that is left. Below 0, the objective is missed. Null without data.
+    /// The fraction of the budget remaining. A negative value means that the SLO was missed. Null
+    /// if there is no data.
     pub left: Option<f64>,
-    /// The bad time that the target allows.
+    /// The total error budget, which is the amount of bad time that the target allows.
     pub allowed_seconds: f64,
     pub bad_seconds: f64,
     pub good_seconds: f64,

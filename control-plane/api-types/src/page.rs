@@ -1,18 +1,18 @@
-//! A page of a list.
+//! Cursor-based pagination.
 
 use serde::{Deserialize, Serialize};
 
-/// A page of a list.
+/// One page of a paginated list.
 #[derive(Debug, Clone, Serialize, Deserialize)]
 #[cfg_attr(feature = "openapi", derive(utoipa::ToSchema))]
 pub struct Page<T> {
     pub items: Vec<T>,
-    /// Send it as `cursor` to get the next page. Null on the last page.
+    /// The value to pass as `cursor` to get the next page. Null on the last page.
     pub next_cursor: Option<String>,
 }
 
 impl<T> Page<T> {
-    /// A list with a single page.
+    /// Creates a page that contains the entire list.
     pub fn whole(items: Vec<T>) -> Self {
         Self { items, next_cursor: None }
     }

@@ -1,43 +1,47 @@
-//! Route traces.
+//! Traceroute results.
 
 use crate::{Timestamp, Word};
 use hyperverge_control_core::trace::PathEnd;
 use serde::{Deserialize, Serialize};
 
-/// The routes to a target, sorted by region.
+/// Traceroutes to a target, sorted by region.
 #[derive(Debug, Clone, Serialize, Deserialize)]
 #[cfg_attr(feature = "openapi", derive(utoipa::ToSchema))]
 pub struct Paths {
     pub items: Vec<RegionPath>,
 }
 
-/// The route from a region to an address, traced by TCP.
+/// A TCP traceroute from one region.
 #[derive(Debug, Clone, Serialize, Deserialize)]
 #[cfg_attr(feature = "openapi", derive(utoipa::ToSchema))]
 pub struct RegionPath {
     pub region: String,
     pub agent_id: String,
-    /// With the port. Null if the region's newest check tried no address.
+    /// The destination IP address and port. Null if the region's latest check did not try any
+    /// address.
     pub address: Option<String>,
-    /// When the agent answered. Without an answer, when the trace was asked for.
+    /// When the agent responded or, if it has not, when the traceroute was requested.
     pub at: Timestamp,
     /// `connected`, `refused`, `unreachable`, `no_answer`, `not_traced` or `pending`.
     #[cfg_attr(feature = "openapi", schema(value_type = String))]
     pub end: Word<PathEnd>,
-    /// The result in words. It names the last router that answered, or says why there is no trace.
+    /// A summary that identifies the last router to respond, or explains why there is no
+    /// traceroute.
     pub summary: String,
-    /// The nearest first, up to the last one that answered.
+    /// The hops in order, up to the last one that responded.
     pub hops: Vec<Hop>,
 }
 
-/// A router on the route, or the target.
+/// A traceroute hop: either a router or the target.
 #[derive(Debug, Clone, Serialize, Deserialize)]
 #[cfg_attr(feature = "openapi", derive(utoipa::ToSchema))]
 pub struct Hop {
-    /// Its distance, from 1.
+    /// The hop number, starting from 1.
     pub number: u32,
-    /// Null if it did not answer, or if `[egress]` of the agent's host hides it.
+    /// The hop's IP address. Null if the hop did not respond, or if the agent's `[egress]` policy
+    /// hides the address.
     pub address: Option<String>,
-    /// Null if it did not answer. That is no loss: many routers forward packets and never answer.
+    /// The round-trip time in milliseconds, or null if the hop did not respond. This does not imply
+    /// packet loss, because many routers forward packets without ever responding.
     pub round_trip_ms: Option<f64>,
 }

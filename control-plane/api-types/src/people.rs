@@ -1,11 +1,11 @@
-//! The people of an organisation.
+//! An organisation's users.
 
 use crate::{ApiToken, EnrollmentToken, Page, Timestamp, Word};
 use hyperverge_control_core::people::Role;
 use serde::{Deserialize, Serialize};
 use uuid::Uuid;
 
-/// The people of the organisation, and open invitations.
+/// The organisation's users and pending invitations.
 #[derive(Debug, Clone, Serialize, Deserialize)]
 #[cfg_attr(feature = "openapi", derive(utoipa::ToSchema))]
 pub struct People {
@@ -19,7 +19,7 @@ impl From<People> for Page<Member> {
     }
 }
 
-/// A person with an account.
+/// A user with an account in the organisation.
 #[derive(Debug, Clone, Serialize, Deserialize)]
 #[cfg_attr(feature = "openapi", derive(utoipa::ToSchema))]
 pub struct Member {
@@ -27,23 +27,25 @@ pub struct Member {
     pub email: String,
     #[cfg_attr(feature = "openapi", schema(value_type = Role, example = "editor"))]
     pub role: Word<Role>,
-    /// Whether the person needs a code of an authenticator to sign in.
+    /// Whether the user has enabled two-factor authentication.
     pub second_factor: bool,
     pub created_at: Timestamp,
-    /// When the person last used a session, to a quarter of an hour. Null if they never signed in.
+    /// When the user was last active in a session, accurate to 15 minutes. Null if they have never
+    /// signed in.
     pub seen_at: Option<Timestamp>,
     #[serde(default)]
     #[cfg_attr(feature = "openapi", schema(value_type = PersonStanding, required = true))]
     pub standing: Word<PersonStanding>,
-    /// The person's `sub` at the sign-in provider. Null if the account is not linked.
+    /// The user's `sub` claim at the SSO provider. Null if the account is not linked.
     pub subject: Option<String>,
-    /// When the sign-in provider last admitted the person.
+    /// When the SSO provider last confirmed the user's access.
     pub confirmed_at: Option<Timestamp>,
 }
 
-/// What the sign-in provider says of a person. `local`: nothing, they use a password. `confirmed`:
-/// it admitted them within two days. `unconfirmed`: it did not, so they may have left, and their
-/// access goes on. `suspended`: it refused them, and they have no access.
+/// A user's SSO status. `local`: the user signs in with a password. `confirmed`: the provider
+/// confirmed their access within the last two days. `unconfirmed`: there is no recent confirmation,
+/// so they may have left, but they still have access. `suspended`: the provider rejected them, and
+/// they have no access.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize)]
 #[cfg_attr(feature = "openapi", derive(utoipa::ToSchema))]
 #[serde(rename_all = "lowercase")]
@@ -54,7 +56,7 @@ pub enum PersonStanding {
     Suspended,
 }
 
-/// A person who has not accepted the invitation yet.
+/// An invitation that has not been accepted yet.
 #[derive(Debug, Clone, Serialize, Deserialize)]
 #[cfg_attr(feature = "openapi", derive(utoipa::ToSchema), schema(as = Invited))]
 pub struct OpenInvitation {
@@ -64,7 +66,7 @@ pub struct OpenInvitation {
     pub expires_at: Timestamp,
 }
 
-/// The person to invite.
+/// A request to invite a user.
 #[derive(Debug, Clone, Serialize, Deserialize)]
 #[cfg_attr(feature = "openapi", derive(utoipa::ToSchema))]
 #[serde(deny_unknown_fields)]
@@ -78,25 +80,25 @@ pub struct NewPerson {
     pub role: Role,
 }
 
-/// The invitation. Its link is shown only once.
+/// A newly created invitation. Its link is shown only once.
 #[derive(Clone, Serialize, Deserialize)]
 #[cfg_attr(feature = "openapi", derive(utoipa::ToSchema))]
 pub struct Invitation {
     pub email: String,
     #[cfg_attr(feature = "openapi", schema(value_type = Role))]
     pub role: Word<Role>,
-    /// The link, with which the person chooses a password. Keep it secret.
+    /// The link at which the user can set a password. Keep it secret.
     pub invitation: String,
-    /// Whether the mail server accepted a mail with the link.
+    /// Whether the mail server accepted the invitation email.
     pub mailed: bool,
-    /// Why the mail was not sent.
+    /// The error, if the email could not be sent.
     #[cfg_attr(feature = "openapi", schema(required = false))]
     pub mail_error: Option<String>,
     pub expires_at: Timestamp,
 }
 debug_without_fields!(Invitation);
 
-/// The new role.
+/// A request to change a user's role.
 #[derive(Debug, Clone, Serialize, Deserialize)]
 #[cfg_attr(feature = "openapi", derive(utoipa::ToSchema))]
 #[serde(deny_unknown_fields)]
@@ -105,12 +107,12 @@ pub struct PersonChange {
     pub role: Role,
 }
 
-/// An account at the sign-in provider.
+/// An account at the SSO provider.
 #[derive(Debug, Clone, Serialize, Deserialize)]
 #[cfg_attr(feature = "openapi", derive(utoipa::ToSchema))]
 #[serde(deny_unknown_fields)]
 pub struct ProviderAccount {
-    /// Its claim `sub`. A refused sign-in shows it, and so does the audit log.
+    /// The account's `sub` claim. It is shown after a rejected sign-in and in the audit log.
     #[cfg_attr(
         feature = "openapi",
         schema(min_length = 1, max_length = 255, example = "00u1a2b3c4")
@@ -118,15 +120,15 @@ pub struct ProviderAccount {
     pub subject: String,
 }
 
-/// What a person holds and issued, by themselves or with their API tokens.
+/// The credentials that a user holds or has issued, either directly or through their API tokens.
 #[derive(Debug, Clone, Serialize, Deserialize)]
 #[cfg_attr(feature = "openapi", derive(utoipa::ToSchema))]
 pub struct PersonAccess {
-    /// How many sessions the person has.
+    /// The number of sessions that the user has.
     pub sessions: usize,
-    /// To keep one, call `POST /api-tokens/{id}/take-over`.
+    /// The user's API tokens. To keep a token working, call `POST /api-tokens/{id}/take-over`.
     pub api_tokens: Vec<ApiToken>,
     pub invitations: Vec<OpenInvitation>,
-    /// Only unused ones. Enrolled agents stay.
+    /// Unused enrolment tokens. Agents that have already enrolled are not affected.
     pub enrollment_tokens: Vec<EnrollmentToken>,
 }

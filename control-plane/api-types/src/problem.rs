@@ -1,18 +1,18 @@
-//! The body of an error.
+//! The body of an error response.
 
 use hyperverge_protocol::problem::FieldProblem;
 use serde::{Deserialize, Serialize};
 
-/// An error (RFC 9457).
+/// An error response in the problem details format (RFC 9457).
 #[derive(Debug, Clone, Default, Serialize, Deserialize)]
 #[cfg_attr(feature = "openapi", derive(utoipa::ToSchema), schema(as = Problem))]
 pub struct ProblemBody {
-    /// The kind of error, such as `urn:hyperverge:problem:invalid`.
+    /// The error type, such as `urn:hyperverge:problem:invalid`.
     #[serde(rename = "type")]
     #[serde(default)]
     #[cfg_attr(feature = "openapi", schema(required = true))]
     pub kind: String,
-    /// The kind of error in words.
+    /// A human-readable summary of the error type.
     #[serde(default)]
     #[cfg_attr(feature = "openapi", schema(required = true))]
     pub title: String,
@@ -20,15 +20,15 @@ pub struct ProblemBody {
     #[serde(default)]
     #[cfg_attr(feature = "openapi", schema(required = true))]
     pub status: u16,
-    /// What happened this time.
+    /// An explanation specific to this occurrence of the error.
     #[serde(default)]
     #[cfg_attr(feature = "openapi", schema(required = true))]
     pub detail: String,
-    /// The id of the request, which the server's log and the header `X-Request-Id` have too.
+    /// The request ID, which also appears in the server log and the `X-Request-Id` header.
     #[serde(default)]
     #[cfg_attr(feature = "openapi", schema(required = true))]
     pub instance: String,
-    /// The first 100 wrong fields, each with the rule that it breaks.
+    /// Validation errors for up to 100 fields.
     #[serde(default)]
     #[cfg_attr(feature = "openapi", schema(required = true))]
     pub errors: Vec<FieldProblem>,

@@ -1,86 +1,89 @@
-//! Comparisons of regions: figures for each monitor and region, and what differs in a region.
+//! Region comparisons: per-region statistics for each monitor, and regional anomalies.
 
 use crate::{Phases, Timestamp, Word};
 use hyperverge_control_core::correlation::RegionState;
 use serde::{Deserialize, Serialize};
 use uuid::Uuid;
 
-/// The figures of one monitor in each of its regions.
+/// A monitor's statistics in each of its regions.
 #[derive(Debug, Clone, Serialize, Deserialize)]
 #[cfg_attr(feature = "openapi", derive(utoipa::ToSchema))]
 pub struct MonitorComparison {
     pub monitor_id: Uuid,
     /// The monitor's name.
     pub monitor: String,
-    /// The regions that check it, or did in the range. Sorted by name.
+    /// The regions that run the monitor or ran it during the time range, sorted by name.
     pub regions: Vec<RegionFigures>,
 }
 
-/// What one region saw of one monitor. Durations are those of successful checks, in milliseconds.
+/// A monitor's statistics in one region. Response times are in milliseconds and cover successful
+/// checks only.
 #[derive(Debug, Clone, Serialize, Deserialize)]
 #[cfg_attr(feature = "openapi", derive(utoipa::ToSchema))]
 pub struct RegionFigures {
     pub region: String,
-    /// The state now, whatever the range. `unknown` if the region has no recent data.
+    /// The current state, regardless of the time range. `unknown` if the region has no recent data.
     #[cfg_attr(feature = "openapi", schema(value_type = RegionState))]
     pub state: Word<RegionState>,
     /// The number of checks in the range.
     pub checks: u64,
     /// The number of failed checks.
     pub failed: u64,
-    /// The share of checks that did not fail, from 0 to 1. Null without checks.
+    /// The fraction of checks that did not fail, from 0 to 1. Null if there were no checks.
     pub availability: Option<f64>,
     pub p50: Option<f64>,
     pub p95: Option<f64>,
     pub p99: Option<f64>,
-    /// The median of each phase.
+    /// The median duration of each phase.
     pub phases: Phases,
-    /// The usual duration. Null until the region has 20 successful checks.
+    /// The baseline response time. Null until the region has 20 successful checks.
     pub band: Option<LatencyBand>,
-    /// The duration divided by the usual one: 1 is as usual. It uses the slowest of `slowdowns`,
-    /// or `p50` if there is none.
+    /// The ratio of response time to the baseline, where 1 is normal. Based on the worst of
+    /// `slowdowns`, or on `p50` if there are none.
     pub change: Option<f64>,
-    /// The times of unusual latency that overlap the range, the newest first. At most 20.
+    /// Up to 20 slowdowns that overlap the time range, most recent first.
     pub slowdowns: Vec<Slowdown>,
-    /// When the newest check started, whatever the range.
+    /// When the latest check started, regardless of the time range.
     pub checked_at: Option<Timestamp>,
-    /// The address of the newest check.
+    /// The address used by the latest check.
     pub address: Option<String>,
-    /// The certificate of the newest check.
+    /// The certificate seen by the latest check.
     pub certificate: Option<SeenCertificate>,
 }
 
-/// The durations that are usual for a monitor in a region, in milliseconds.
+/// A monitor's baseline response times in one region, in milliseconds.
 #[derive(Debug, Clone, Serialize, Deserialize)]
 #[cfg_attr(feature = "openapi", derive(utoipa::ToSchema))]
 pub struct LatencyBand {
-    /// The median.
+    /// The median response time.
     pub usual: f64,
-    /// Several checks in a row above this begin a slowdown.
+    /// The threshold for a slowdown, which starts when several consecutive checks exceed it.
     pub limit: f64,
-    /// The median of each phase.
+    /// The median duration of each phase.
     pub phases: Phases,
 }
 
-/// A time in which a monitor's checks in a region took longer than usual.
+/// A period during which a monitor's response time in one region was above its baseline.
 #[derive(Debug, Clone, Serialize, Deserialize)]
 #[cfg_attr(feature = "openapi", derive(utoipa::ToSchema))]
 pub struct Slowdown {
-    /// When the first slow check was due.
+    /// The scheduled time of the first slow check.
     pub started_at: Timestamp,
-    /// When the first check that was as usual again was due. Null while it lasts.
+    /// The scheduled time of the first check that was back to normal. Null while the slowdown is
+    /// ongoing.
     pub ended_at: Option<Timestamp>,
-    /// Why it ended: `recovered`, `replaced` (by another phase), `adopted` (it lasted so long that it is the usual duration), or
-    /// `interrupted` (no check succeeded any more, or the monitor was changed).
+    /// How the slowdown ended: `recovered`, `replaced` (by a slowdown in another phase), `adopted`
+    /// (it lasted long enough to become the baseline), or `interrupted` (checks stopped succeeding,
+    /// or the monitor was changed).
     pub ending: Option<String>,
-    /// The phase that grew most: `resolve`, `connect`, `tls`, `processing` or `transfer`. Null if
-    /// no phase explains it.
+    /// The phase that increased the most: `resolve`, `connect`, `tls`, `processing` or `transfer`.
+    /// Null if no single phase is responsible.
     pub phase: Option<String>,
-    /// The usual duration of that phase, or of the check if there is none, in milliseconds.
+    /// The baseline duration of `phase`, or of the whole check if `phase` is null, in milliseconds.
     pub usual: f64,
-    /// Its duration now, or at its worst if the slowdown is over, in milliseconds.
+    /// The current duration in milliseconds, or the peak duration if the slowdown has ended.
     pub observed: f64,
-    /// The same in words, such as `TLS takes 2.6 s instead of 80 ms`.
+    /// A human-readable summary, such as `TLS takes 2.6 s instead of 80 ms`.
     pub summary: String,
 }
 
@@ -90,40 +93,43 @@ pub struct Slowdown {
 pub struct SeenCertificate {
     pub subject: Option<String>,
     pub issuer: Option<String>,
-    /// Its SHA-256.
+    /// The certificate's SHA-256 fingerprint.
     pub fingerprint: Option<String>,
     pub expires_at: Timestamp,
 }
 
-/// Something that is wrong now in one region, or slow in all, for one or more monitors.
+/// An ongoing problem in one region, or a slowdown in all regions, that affects one or more
+/// monitors.
 #[derive(Debug, Clone, Serialize, Deserialize)]
 #[cfg_attr(feature = "openapi", derive(utoipa::ToSchema))]
 pub struct RegionDifference {
-    /// Null if the monitors are slow in all their regions.
+    /// The affected region. Null if the monitors are slow in all of their regions.
     pub region: Option<String>,
     /// `failing`, `slow` or `certificate`. Later versions may add kinds.
     pub kind: String,
-    /// The phase that is slow, or the reason of the failure.
+    /// The slow phase or the failure reason.
     pub cause: Option<String>,
     pub since: Timestamp,
-    /// What differs, without region and time: `TLS takes 2.6 s instead of 80 ms`.
+    /// A description without the region or time, such as `TLS takes 2.6 s instead of 80 ms`.
     pub what: String,
-    /// How the other regions are: `Other regions are as usual.` Empty if there are none.
+    /// A description of the other regions, such as `Other regions are as usual.` Empty if there are
+    /// no other regions.
     pub elsewhere: String,
-    /// All of it in words, with the time in UTC.
+    /// A complete description, with times in UTC.
     pub summary: String,
     pub monitor_count: u64,
-    /// The first 50 of these monitors, by name.
+    /// The first 50 affected monitors, sorted by name.
     pub monitors: Vec<DifferingMonitor>,
 }
 
-/// A monitor that a difference concerns.
+/// A monitor affected by a regional difference.
 #[derive(Debug, Clone, Serialize, Deserialize)]
 #[cfg_attr(feature = "openapi", derive(utoipa::ToSchema))]
 pub struct DifferingMonitor {
     pub id: Uuid,
     pub name: String,
     pub since: Timestamp,
-    /// What differs for this monitor, with the address or certificate if other regions see another.
+    /// How this monitor is affected, including the IP address or certificate if it differs from
+    /// other regions.
     pub what: String,
 }

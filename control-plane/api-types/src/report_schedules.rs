@@ -1,4 +1,4 @@
-//! Schedules that mail reports.
+//! Scheduled email reports.
 
 use crate::{Timestamp, Word};
 use hyperverge_control_core::calendar::CalendarUnit;
@@ -6,7 +6,8 @@ use serde::{Deserialize, Serialize};
 use std::collections::BTreeMap;
 use uuid::Uuid;
 
-/// A schedule that mails a report. `NewReportSchedule` describes the fields that you set.
+/// A schedule for emailing a report. See `NewReportSchedule` for descriptions of the writable
+/// fields.
 #[derive(Debug, Clone, Serialize, Deserialize)]
 #[cfg_attr(feature = "openapi", derive(utoipa::ToSchema))]
 pub struct ReportSchedule {
@@ -22,37 +23,37 @@ pub struct ReportSchedule {
     pub group_by: Option<String>,
     pub public: bool,
     pub state: ReportScheduleState,
-    /// Increases with each change.
+    /// Incremented on every update.
     pub revision: i64,
     pub created_at: Timestamp,
     pub updated_at: Timestamp,
-    /// The source whose files describe it. Absent if it was made by hand.
+    /// The source that manages this schedule as code. Omitted if it was created manually.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub source: Option<String>,
 }
 
-/// What a schedule has sent, and when it sends again.
+/// A schedule's latest deliveries and next run time.
 #[derive(Debug, Clone, Serialize, Deserialize)]
 #[cfg_attr(feature = "openapi", derive(utoipa::ToSchema))]
 pub struct ReportScheduleState {
     pub next_at: Timestamp,
-    /// The newest mail to each recipient.
+    /// The latest email to each recipient.
     pub mails: Vec<ReportMail>,
 }
 
-/// A report to one recipient.
+/// The delivery of a report to one recipient.
 #[derive(Debug, Clone, Serialize, Deserialize)]
 #[cfg_attr(feature = "openapi", derive(utoipa::ToSchema))]
 pub struct ReportMail {
     pub recipient: String,
     /// The start of the report's period.
     pub from: Timestamp,
-    /// Its end.
+    /// The end of the report's period.
     pub to: Timestamp,
-    /// When the mail server accepted it.
+    /// When the mail server accepted the email.
     pub sent_at: Option<Timestamp>,
-    /// The next attempt. Null if it is sent, or was given up.
+    /// The time of the next attempt. Null if the email was sent or will not be retried.
     pub next_at: Option<Timestamp>,
-    /// Why the last attempt failed.
+    /// The error from the last attempt.
     pub failure: Option<String>,
 }

@@ -1,4 +1,4 @@
-//! Routes, which send incidents to more channels, and their tests.
+//! Notification routes, which send matching incidents to additional channels, and route tests.
 
 #[cfg(feature = "openapi")]
 use crate::inputs;
@@ -14,9 +14,10 @@ use hyperverge_protocol::names::slugs;
 use serde::{Deserialize, Serialize};
 use uuid::Uuid;
 
-/// A route. Notifications go to the monitor's channels and to those of every matching route. If
-/// there are none, they go to the default channels. A route gets incidents with the scope `local`,
-/// or about an agent or a region, only if it names this scope or subject.
+/// A notification route. Notifications go to the monitor's channels and to the channels of every
+/// matching route, or to the default channels if there are none. Incidents with `local` scope, and
+/// incidents about an agent or region, only match routes that list that scope or subject
+/// explicitly.
 #[derive(Debug, Clone, Serialize, Deserialize)]
 #[cfg_attr(feature = "openapi", derive(utoipa::ToSchema))]
 pub struct Route {
@@ -26,24 +27,24 @@ pub struct Route {
     #[cfg_attr(feature = "openapi", schema(value_type = RouteMatch))]
     pub matches: Embedded<Match>,
     pub channels: Vec<String>,
-    /// More channels to notify while nobody acknowledges an incident.
+    /// Escalation steps, which notify additional channels while an incident is unacknowledged.
     #[serde(default)]
     #[cfg_attr(feature = "openapi", schema(value_type = Vec<EscalationStep>))]
     pub escalate: Embedded<Vec<EscalationStep>>,
-    /// When the route applies. Empty: always.
+    /// The hours during which the route applies. If empty, it always applies.
     #[serde(default)]
     #[cfg_attr(feature = "openapi", schema(value_type = Vec<Hours>))]
     pub hours: Embedded<Vec<Hours>>,
-    /// Increases with each change.
+    /// Incremented on every update.
     pub revision: i64,
     pub created_at: Timestamp,
     pub updated_at: Timestamp,
-    /// The source whose files describe it. Absent if it was made by hand.
+    /// The source that manages this route as code. Omitted if it was created manually.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub source: Option<String>,
 }
 
-/// The incidents that a route matches. All fields must match.
+/// The conditions under which a route matches an incident. All conditions must be met.
 #[derive(Debug, Clone, Default, Serialize, Deserialize)]
 #[cfg_attr(feature = "openapi", derive(utoipa::ToSchema))]
 #[serde(deny_unknown_fields, default)]
@@ -60,12 +61,12 @@ pub struct RouteMatch {
     pub subject: Vec<SubjectKind>,
 }
 
-/// An incident to test the routes with.
+/// A hypothetical incident for testing routes.
 #[derive(Debug, Clone, Serialize, Deserialize)]
 #[cfg_attr(feature = "openapi", derive(utoipa::ToSchema))]
 #[serde(deny_unknown_fields)]
 pub struct RouteTest {
-    /// The name of the failing monitor. Its labels and its `notify` are used.
+    /// The name of the failing monitor, whose labels and `notify` channels are used.
     #[serde(default, deserialize_with = "slugs", skip_serializing_if = "Option::is_none")]
     #[cfg_attr(feature = "openapi", schema(value_type = Option<inputs::Slug>, example = "checkout-api"))]
     pub monitor: Option<String>,
@@ -73,7 +74,7 @@ pub struct RouteTest {
     #[serde(default, skip_serializing_if = "Option::is_none")]
     #[cfg_attr(feature = "openapi", schema(value_type = Option<inputs::Labels>))]
     pub labels: Option<Labels>,
-    /// `critical`, `warning` or `info`. The default follows from the other fields.
+    /// `critical`, `warning` or `info`. By default, it is derived from the other fields.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub severity: Option<Severity>,
     /// `down` (the default) or `degraded`.
@@ -86,17 +87,17 @@ pub struct RouteTest {
     /// `monitor` (the default), `agent`, `region`, `database`, `channel`, `secret` or `latency`.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub subject: Option<SubjectKind>,
-    /// When the incident begins, for routes with `hours`. The default is now.
+    /// The incident's start time, which affects routes with `hours`. Defaults to now.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub at: Option<Timestamp>,
 }
 
-/// Who would be notified, and why.
+/// The channels that would be notified, and why.
 #[derive(Debug, Clone, Serialize, Deserialize)]
 #[cfg_attr(feature = "openapi", derive(utoipa::ToSchema), schema(as = RouteTested))]
 pub struct RouteTestResult {
-    /// Whether the incident has low priority. It then goes only to routes that name its scope or
-    /// its subject.
+    /// Whether the incident is low-priority, in which case it only matches routes that list its
+    /// scope or subject explicitly.
     pub quiet: bool,
     #[cfg_attr(feature = "openapi", schema(value_type = Severity))]
     pub severity: Word<Severity>,
@@ -105,15 +106,15 @@ pub struct RouteTestResult {
     #[cfg_attr(feature = "openapi", schema(value_type = Scope))]
     pub scope: Word<Scope>,
     pub subject: String,
-    /// `channels` (those of the monitor and of matching routes), `defaults` (the default channels)
-    /// or `nobody`.
+    /// `channels` (the channels of the monitor and matching routes), `defaults` (the default
+    /// channels) or `nobody`.
     #[cfg_attr(feature = "openapi", schema(value_type = RouteRecipients))]
     pub told: Word<RouteRecipients>,
     /// The names of the channels that would be notified.
     pub channels: Vec<String>,
-    /// Why nobody would be notified.
+    /// The reason, if no channel would be notified.
     pub why: Option<String>,
-    /// The silence or maintenance window that suppresses the notification now.
+    /// The silence or maintenance window that would currently suppress the notification.
     pub hold: Option<ActiveSuppression>,
     pub routes: Vec<RouteOutcome>,
 }
@@ -125,27 +126,27 @@ pub struct ActiveSuppression {
     /// `silence` or `maintenance`.
     pub kind: String,
     pub id: Uuid,
-    /// The name of the maintenance window, or the comment of the silence.
+    /// The maintenance window's name or the silence's comment.
     pub name: String,
     pub until: Timestamp,
 }
 
-/// Whether a route matches the incident.
+/// The result of matching one route against the incident.
 #[derive(Debug, Clone, Serialize, Deserialize)]
 #[cfg_attr(feature = "openapi", derive(utoipa::ToSchema), schema(as = JudgedRoute))]
 pub struct RouteOutcome {
     pub name: String,
     pub matches: bool,
-    /// Why the route does not match. Empty if it matches.
+    /// The reasons that the route does not match. Empty if it matches.
     pub reasons: Vec<String>,
     pub channels: Vec<String>,
-    /// Channels to notify later, while nobody acknowledges the incident.
+    /// The escalation steps that would follow while the incident is unacknowledged.
     #[serde(default)]
     #[cfg_attr(feature = "openapi", schema(value_type = Vec<EscalationStep>))]
     pub escalate: Embedded<Vec<EscalationStep>>,
 }
 
-/// Which channels would be notified.
+/// The set of channels that would be notified.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize)]
 #[cfg_attr(feature = "openapi", derive(utoipa::ToSchema))]
 #[serde(rename_all = "lowercase")]

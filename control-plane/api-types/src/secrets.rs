@@ -1,31 +1,32 @@
-//! Named secrets, which monitors and channels share.
+//! Named secrets, which can be shared between monitors and channels.
 
 use crate::Timestamp;
 use serde::{Deserialize, Serialize};
 use uuid::Uuid;
 
-/// A named secret. No answer has its value. Monitors and channels use it as `{{secret.NAME}}`.
+/// A named secret, which monitors and channels reference as `{{secret.NAME}}`. Its value is never
+/// returned.
 #[derive(Debug, Clone, Serialize, Deserialize)]
 #[cfg_attr(feature = "openapi", derive(utoipa::ToSchema))]
 pub struct Secret {
     pub id: Uuid,
     pub name: String,
-    /// The hosts and origins that may receive it.
+    /// The hosts and origins that the secret may be sent to.
     pub hosts: Vec<String>,
-    /// Where a secret manager keeps the value. Null: somebody entered it.
+    /// The value's location in a secret manager. Null if the value was entered directly.
     pub source: Option<String>,
-    /// How many monitors and channels use it.
+    /// The number of monitors and channels that use the secret.
     pub uses: i64,
-    /// The first 200 of them.
+    /// The first 200 monitors and channels that use the secret.
     pub used_by: Vec<SecretUse>,
     pub value_changed_at: Timestamp,
     /// When the source was last read.
     pub refreshed_at: Option<Timestamp>,
-    /// Since when the source cannot be read. The last value stays in use.
+    /// When reading from the source started failing. The last known value remains in use.
     pub failing_since: Option<Timestamp>,
-    /// Why the source cannot be read.
+    /// The error from reading the source.
     pub failure: Option<String>,
-    /// Increases with each change.
+    /// Incremented on every update.
     pub revision: i64,
     pub created_at: Timestamp,
     pub updated_at: Timestamp,
@@ -41,24 +42,25 @@ pub struct SecretUse {
     pub name: String,
 }
 
-/// A secret to create. It needs either `value` or `source`.
+/// A request to create a secret. Either `value` or `source` is required.
 #[derive(Clone, Serialize, Deserialize)]
 #[cfg_attr(feature = "openapi", derive(utoipa::ToSchema))]
 #[serde(deny_unknown_fields)]
 pub struct NewNamedSecret {
-    /// Letters, digits, `_`, `-` and `.`. Case does not matter.
+    /// A case-insensitive name consisting of letters, digits, `_`, `-` and `.`.
     #[cfg_attr(
         feature = "openapi",
         schema(pattern = "^\\s*[A-Za-z0-9_][A-Za-z0-9_.-]{0,62}\\s*$", example = "SHOP_TOKEN")
     )]
     pub name: String,
-    /// The hosts that may receive it: `api.example.com`, `*.example.com`, `db.example.com:5432` or
-    /// `https://api.example.com`.
+    /// The hosts that the secret may be sent to, such as `api.example.com`, `*.example.com`,
+    /// `db.example.com:5432` or `https://api.example.com`.
     #[cfg_attr(feature = "openapi", schema(min_items = 1, max_items = 100, example = json!(["https://api.example.com"])))]
     pub hosts: Vec<String>,
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub value: Option<String>,
-    /// `file:/PATH`, `vault:PATH#KEY` or `aws:NAME#KEY`. The operator must allow the path.
+    /// Where to read the value from: `file:/PATH`, `vault:PATH#KEY` or `aws:NAME#KEY`. The path
+    /// must be allowed by the operator.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub source: Option<String>,
 }

@@ -1,22 +1,22 @@
-//! Sources: the origins of resources that files describe.
+//! Sources, which identify where resources managed as code are defined.
 
 use serde::{Deserialize, Serialize};
 
-/// A source, such as a Git repository.
+/// A source of resources managed as code, such as a Git repository.
 #[derive(Debug, Clone, Serialize, Deserialize)]
 #[cfg_attr(feature = "openapi", derive(utoipa::ToSchema))]
 pub struct Source {
     pub name: String,
-    /// How many resources it owns.
+    /// The number of resources that the source manages.
     pub resources: i64,
 }
 
-/// Gives all resources of a source to a new name.
+/// A request to rename a source, which updates all of its resources.
 #[derive(Debug, Clone, Serialize, Deserialize)]
 #[cfg_attr(feature = "openapi", derive(utoipa::ToSchema))]
 #[serde(deny_unknown_fields)]
 pub struct SourceRename {
     pub from: String,
-    /// No other source may have it.
+    /// The new name, which must not be used by another source.
     pub to: String,
 }

@@ -1,4 +1,4 @@
-//! Status pages, and their subscribers.
+//! Status pages and their subscribers.
 
 #[cfg(feature = "openapi")]
 use crate::inputs;
@@ -22,25 +22,25 @@ pub struct StatusPage {
     pub host: Option<String>,
     #[cfg_attr(feature = "openapi", schema(value_type = Vec<String>))]
     pub networks: Embedded<Vec<Cidr>>,
-    /// `__redacted__` if visitors need a password. Absent otherwise.
+    /// `__redacted__` if the page is password-protected. Omitted otherwise.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub password: Option<String>,
-    /// When the password was set. Absent without one.
+    /// When the password was last changed. Omitted if there is no password.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub password_changed_at: Option<Timestamp>,
-    /// The components without a group.
+    /// Components that do not belong to a group.
     #[serde(default)]
     #[cfg_attr(feature = "openapi", schema(value_type = Vec<StatusPagePart>, required = true))]
     pub parts: Embedded<Vec<StatusPagePart>>,
     #[cfg_attr(feature = "openapi", schema(value_type = Vec<StatusPageGroup>))]
     pub groups: Embedded<Vec<StatusPageGroup>>,
-    /// The image, as a `data:` URL.
+    /// The logo image, as a `data:` URL.
     pub logo: Option<String>,
     pub colour: Option<String>,
     #[serde(default)]
     #[cfg_attr(feature = "openapi", schema(value_type = Vec<PageLink>, required = true))]
     pub links: Embedded<Vec<PageLink>>,
-    /// The sites that may show the page in a frame.
+    /// The sites that are allowed to embed the page in a frame.
     #[serde(default)]
     #[cfg_attr(feature = "openapi", schema(required = true))]
     pub embed_in: Vec<String>,
@@ -50,20 +50,21 @@ pub struct StatusPage {
     pub response_times: Embedded<Vec<PublicRegion>>,
     #[cfg_attr(feature = "openapi", schema(value_type = MaintenanceNotice, required = true))]
     pub maintenance: Option<Word<MaintenanceNotice>>,
-    /// Names in the components for which there is no monitor now. Such a component shows no data.
+    /// Monitor names that components reference but that do not exist. The affected components show
+    /// no data.
     #[serde(default)]
     #[cfg_attr(feature = "openapi", schema(required = true))]
     pub unknown_monitors: Vec<String>,
-    /// Increases with each change.
+    /// Incremented on every update.
     pub revision: i64,
     pub created_at: Timestamp,
     pub updated_at: Timestamp,
-    /// The source whose files describe it. Absent if it was made by hand.
+    /// The source that manages this page as code. Omitted if it was created manually.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub source: Option<String>,
 }
 
-/// A group of components with a heading.
+/// A named group of components.
 #[derive(Debug, Clone, Serialize, Deserialize)]
 #[cfg_attr(feature = "openapi", derive(utoipa::ToSchema))]
 #[serde(deny_unknown_fields)]
@@ -73,7 +74,7 @@ pub struct StatusPageGroup {
     pub parts: Vec<StatusPagePart>,
 }
 
-/// A component of your service, with a name that customers know.
+/// A component of your service, with a customer-facing name.
 #[derive(Debug, Clone, Serialize, Deserialize)]
 #[cfg_attr(feature = "openapi", derive(utoipa::ToSchema))]
 #[serde(deny_unknown_fields)]
@@ -81,12 +82,13 @@ pub struct StatusPagePart {
     /// The name, which must be unique on the page.
     #[cfg_attr(feature = "openapi", schema(value_type = inputs::Title, example = "Payments API"))]
     pub name: String,
-    /// The names of monitors. If one of them is down for 2 minutes, the component is disrupted. The
-    /// page does not show them.
+    /// The names of the component's monitors, which are not shown on the page. The component is
+    /// disrupted when any of them has been down for 2 minutes.
     #[serde(default, deserialize_with = "slugs")]
     #[cfg_attr(feature = "openapi", schema(value_type = Vec<inputs::Slug>, max_items = 50, example = json!([])))]
     pub monitors: Vec<String>,
-    /// `automatic` follows the monitors and posts. `up` and `disrupted` stay until you change them.
+    /// `automatic` derives the state from monitors and posts. `up` and `disrupted` override it
+    /// until you change this setting.
     #[serde(default)]
     #[cfg_attr(feature = "openapi", schema(example = "automatic"))]
     pub state: PartWord,
@@ -116,7 +118,7 @@ impl From<Group> for StatusPageGroup {
     }
 }
 
-/// A subscriber who has confirmed the subscription.
+/// A confirmed subscriber to a status page.
 #[derive(Debug, Clone, Serialize, Deserialize)]
 #[cfg_attr(feature = "openapi", derive(utoipa::ToSchema))]
 pub struct StatusSubscriber {

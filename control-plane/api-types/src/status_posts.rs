@@ -20,35 +20,37 @@ pub struct StatusPost {
     pub parts: Vec<String>,
     pub starts_at: Timestamp,
     pub ends_at: Option<Timestamp>,
-    /// The incident that it was written from. Visitors do not see it.
+    /// The incident that the post was created from. It is not shown to visitors.
     #[serde(skip_serializing_if = "Option::is_none")]
     #[cfg_attr(feature = "openapi", schema(required = false))]
     pub incident_id: Option<Uuid>,
-    /// Whether it announces an occurrence of a repeating maintenance window. Absent means no.
+    /// Whether the post announces an occurrence of a recurring maintenance window. Omitted if
+    /// false.
     #[serde(default, skip_serializing_if = "std::ops::Not::not")]
     pub from_window: bool,
-    /// The updates, the oldest first.
+    /// The post's updates, oldest first.
     pub updates: Vec<StatusUpdate>,
-    /// Increases with each change.
+    /// Incremented on every change.
     pub revision: i64,
     pub created_at: Timestamp,
     pub updated_at: Timestamp,
 }
 
-/// An update of a post.
+/// An update to a post.
 #[derive(Debug, Clone, Serialize, Deserialize)]
 #[cfg_attr(feature = "openapi", derive(utoipa::ToSchema))]
 pub struct StatusUpdate {
     pub at: Timestamp,
     #[cfg_attr(feature = "openapi", schema(value_type = PostState))]
     pub state: Word<PostState>,
-    /// With the state `over`: the work does not take place. Absent means no.
+    /// Whether the scheduled maintenance was cancelled. Applies only to the state `over`, and is
+    /// omitted if false.
     #[serde(default, skip_serializing_if = "std::ops::Not::not")]
     pub cancelled: bool,
     pub text: String,
 }
 
-/// A new post.
+/// A request to create a post.
 #[derive(Debug, Clone, Serialize, Deserialize)]
 #[cfg_attr(feature = "openapi", derive(utoipa::ToSchema))]
 #[serde(deny_unknown_fields)]
@@ -61,18 +63,19 @@ pub struct NewStatusPost {
     pub kind: PostKind,
     #[cfg_attr(feature = "openapi", schema(value_type = inputs::Title, example = "Card payments fail"))]
     pub title: String,
-    /// The names of the affected components. The page shows them as disrupted, or with planned work, until
-    /// the post is `over`.
+    /// The names of the affected components. They are shown as disrupted or under maintenance until
+    /// the post's state is `over`.
     #[serde(skip_serializing_if = "Option::is_none")]
     #[cfg_attr(feature = "openapi", schema(max_items = 200, example = json!([])))]
     pub parts: Option<Vec<String>>,
-    /// The incident that it is about. It gives the defaults: its start, and the components with its monitor.
+    /// The related incident. If set, the post defaults to the incident's start time and to the
+    /// components that include its monitor.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub incident_id: Option<Uuid>,
-    /// When the incident or the work starts. The default is now.
+    /// When the incident or maintenance starts. Defaults to now.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub starts_at: Option<Timestamp>,
-    /// When the work ends. Only planned work needs it.
+    /// When the maintenance ends. Required only for scheduled maintenance.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub ends_at: Option<Timestamp>,
     #[serde(default)]
@@ -80,23 +83,24 @@ pub struct NewStatusPost {
     pub updates: Vec<NewStatusUpdate>,
 }
 
-/// A new update of a post.
+/// An update to add to a post.
 #[derive(Debug, Clone, Serialize, Deserialize)]
 #[cfg_attr(feature = "openapi", derive(utoipa::ToSchema))]
 #[serde(deny_unknown_fields)]
 pub struct NewStatusUpdate {
-    /// The time of the update. The default is now.
+    /// The time of the update. Defaults to now.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub at: Option<Timestamp>,
-    /// For an incident `looking`, `found`, `watching` or `over`. For planned work `planned`,
-    /// `under_way` or `over`.
+    /// For an incident: `looking` (investigating), `found` (identified), `watching` (monitoring) or
+    /// `over` (resolved). For scheduled maintenance: `planned`, `under_way` or `over`.
     #[cfg_attr(feature = "openapi", schema(example = "over"))]
     pub state: PostState,
-    /// With the state `over`: cancels planned work. Work that is over before it begins is always cancelled.
+    /// Set this with the state `over` to cancel scheduled maintenance. Maintenance marked `over`
+    /// before its start time is always treated as cancelled.
     #[serde(default, skip_serializing_if = "std::ops::Not::not")]
     #[cfg_attr(feature = "openapi", schema(example = false))]
     pub cancelled: bool,
-    /// Simple Markdown: emphasis, code, lists, quotes and links. HTML is shown as text.
+    /// The message, in basic Markdown (emphasis, code, lists, quotes and links). HTML is escaped.
     #[cfg_attr(feature = "openapi", schema(value_type = inputs::Text, example = "Card payments work again."))]
     pub text: String,
 }

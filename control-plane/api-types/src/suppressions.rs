@@ -10,15 +10,15 @@ use hyperverge_protocol::names::slugs;
 use serde::{Deserialize, Serialize};
 use uuid::Uuid;
 
-/// A silence. It suppresses notifications that a matching incident begins or gets worse. When it
-/// ends, you are notified of what still fails. Checks continue. If you were notified of a beginning
-/// before, you are also notified of the end.
+/// A silence, which suppresses notifications about matching incidents that open or get worse.
+/// Checks keep running, and when the silence ends you are notified of anything that is still
+/// failing. Recovery notifications are still sent for incidents that you were already notified of.
 #[derive(Debug, Clone, Serialize, Deserialize)]
 #[cfg_attr(feature = "openapi", derive(utoipa::ToSchema))]
 pub struct Silence {
-    /// The reason.
+    /// The reason for the silence.
     pub comment: String,
-    /// The incident that it covers, with the group that this leads, besides what `matchers` names.
+    /// An incident that is silenced in addition to `matchers`, along with any group that it leads.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub incident_id: Option<Uuid>,
     #[serde(flatten)]
@@ -26,26 +26,26 @@ pub struct Silence {
     pub shared: Suppression,
 }
 
-/// A new silence.
+/// A request to create a silence.
 #[derive(Debug, Clone, Serialize, Deserialize)]
 #[cfg_attr(feature = "openapi", derive(utoipa::ToSchema))]
 #[serde(deny_unknown_fields)]
 pub struct NewSilence {
-    /// The reason.
+    /// The reason for the silence.
     #[cfg_attr(feature = "openapi", schema(value_type = inputs::Line))]
     pub comment: String,
-    /// Required without `incident_id`.
+    /// The monitors to silence. Required unless `incident_id` is set.
     #[serde(default)]
     pub matchers: Matchers,
-    /// Covers this incident of any subject, and the group that it leads. Without `matchers`, the
-    /// silence also covers later incidents of the same monitor.
+    /// An incident of any type to silence, along with any group that it leads. If `matchers` is
+    /// omitted, later incidents of the same monitor are silenced too.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     #[cfg_attr(feature = "openapi", schema(example = json!(null)))]
     pub incident_id: Option<Uuid>,
-    /// The start. The default is now, which also replaces a time in the past.
+    /// When the silence starts. If omitted or in the past, it starts now.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub starts_at: Option<Timestamp>,
-    /// The end.
+    /// When the silence ends.
     pub ends_at: Timestamp,
 }
 
@@ -53,50 +53,50 @@ pub struct NewSilence {
 #[derive(Debug, Clone, Serialize, Deserialize)]
 #[cfg_attr(feature = "openapi", derive(utoipa::ToSchema))]
 pub struct MaintenanceWindow {
-    /// A name for the work.
+    /// A name that describes the maintenance.
     pub name: String,
     #[serde(flatten)]
     #[cfg_attr(feature = "openapi", schema(inline))]
     pub shared: Suppression,
-    /// How the window repeats. Absent if it does not. `starts_at` and `ends_at` are those of the
-    /// first time.
+    /// The recurrence rule, if any. For a recurring window, `starts_at` and `ends_at` describe the
+    /// first occurrence.
     #[serde(skip_serializing_if = "Option::is_none")]
     #[cfg_attr(feature = "openapi", schema(value_type = Option<Repeats>, required = false))]
     pub repeats: Option<Embedded<Repeats>>,
-    /// For a repeating window: the start of the present time, or of the next one.
+    /// For a recurring window, the start of the current or next occurrence.
     #[serde(skip_serializing_if = "Option::is_none")]
     #[cfg_attr(feature = "openapi", schema(required = false))]
     pub next_starts_at: Option<Timestamp>,
 }
 
-/// A new maintenance window.
+/// A request to create a maintenance window.
 #[derive(Debug, Clone, Serialize, Deserialize)]
 #[cfg_attr(feature = "openapi", derive(utoipa::ToSchema))]
 #[serde(deny_unknown_fields)]
 pub struct NewMaintenanceWindow {
-    /// A name for the work.
+    /// A name that describes the maintenance.
     #[cfg_attr(feature = "openapi", schema(value_type = inputs::Line))]
     pub name: String,
     pub matchers: Matchers,
-    /// The start. The default is now, which also replaces a time in the past.
+    /// When the window starts. If omitted or in the past, it starts now.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub starts_at: Option<Timestamp>,
-    /// The end.
+    /// When the window ends.
     pub ends_at: Timestamp,
-    /// Repeats the window at the same local time. The first time is the next one that is not over. If
-    /// it is under way, it is active from now on.
+    /// Makes the window recur at the same local time. It starts with the earliest occurrence that
+    /// has not ended, which takes effect immediately if it is already in progress.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub repeats: Option<Repeats>,
 }
 
-/// The fields of an answer, without the text.
+/// The fields shared by silences and maintenance windows.
 #[derive(Debug, Clone, Serialize, Deserialize)]
 #[cfg_attr(feature = "openapi", derive(utoipa::ToSchema))]
 pub struct Suppression {
     pub id: Uuid,
     #[cfg_attr(feature = "openapi", schema(value_type = Matchers))]
     pub matchers: Embedded<suppression::Matchers>,
-    /// Names in `matchers.monitors` for which there is no monitor now.
+    /// Names in `matchers.monitors` that do not match an existing monitor.
     #[serde(default)]
     #[cfg_attr(feature = "openapi", schema(required = true))]
     pub unknown_monitors: Vec<String>,
@@ -104,19 +104,19 @@ pub struct Suppression {
     #[cfg_attr(feature = "openapi", schema(value_type = SuppressionState))]
     pub state: Word<SuppressionState>,
     pub starts_at: Timestamp,
-    /// The end.
+    /// When the suppression ends.
     pub ends_at: Timestamp,
     pub created_by: Uuid,
     pub created_at: Timestamp,
-    /// Increases with each change.
+    /// Incremented on every update.
     pub revision: i64,
-    /// The source whose files describe it. Absent if it was made by hand.
+    /// The source that manages this resource as code. Omitted if it was created manually.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub source: Option<String>,
 }
 
-/// The monitors whose notifications are suppressed. Set `labels`, `monitors` or both. Both must
-/// match.
+/// Selects the monitors whose notifications are suppressed. Set `labels`, `monitors` or both. If
+/// both are set, a monitor must match both.
 #[derive(Debug, Clone, Default, Serialize, Deserialize)]
 #[cfg_attr(feature = "openapi", derive(utoipa::ToSchema))]
 #[serde(deny_unknown_fields, default)]
@@ -130,24 +130,26 @@ pub struct Matchers {
     pub monitors: Vec<String>,
 }
 
-/// How a maintenance window repeats. It always starts at the same local time.
+/// A maintenance window's recurrence rule. Every occurrence starts at the same local time.
 #[derive(Debug, Clone, Serialize, Deserialize)]
 #[cfg_attr(feature = "openapi", derive(utoipa::ToSchema))]
 #[serde(deny_unknown_fields)]
 pub struct Repeats {
-    /// The days on which it starts, such as `sunday`. Empty means every day.
+    /// The days of the week on which the window starts, such as `sunday`. If empty, it starts every
+    /// day.
     #[serde(default)]
     #[cfg_attr(feature = "openapi", schema(example = json!(["sunday"])))]
     pub on: Vec<Day>,
-    /// The days of each month on which it starts, instead of `on`: `first sunday` to `fourth sunday`,
-    /// `last friday`, `15` or `last day`. A month that is too short uses its last day.
+    /// The days of the month on which the window starts, as an alternative to `on`. For example,
+    /// `first sunday` to `fourth sunday`, `last friday`, `15` or `last day`. If a month is too
+    /// short, its last day is used.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     #[cfg_attr(feature = "openapi", schema(value_type = Vec<inputs::MonthDay>, required = false, max_items = 31, example = json!([])))]
     pub monthly: Vec<MonthDay>,
-    /// The time zone of the local time. Changes to daylight saving time are followed.
+    /// The time zone of the start time. Daylight saving time is taken into account.
     #[cfg_attr(feature = "openapi", schema(example = "Europe/Berlin"))]
     pub time_zone: String,
-    /// When the window stops repeating. Null means never.
+    /// When the window stops recurring. If null, it recurs indefinitely.
     #[serde(default)]
     pub until: Option<Timestamp>,
 }
@@ -159,7 +161,7 @@ impl From<Repeats> for repeat::Repeats {
     }
 }
 
-/// Whether a silence or maintenance window suppresses notifications now.
+/// Whether a silence or maintenance window is currently in effect.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize)]
 #[cfg_attr(feature = "openapi", derive(utoipa::ToSchema))]
 #[serde(rename_all = "lowercase")]

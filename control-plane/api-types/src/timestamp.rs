@@ -1,4 +1,5 @@
-//! Times in requests and answers. Answers use RFC 3339 in UTC with milliseconds.
+//! Timestamps in API requests and responses. Responses use RFC 3339 in UTC, with millisecond
+//! precision.
 
 use hyperverge_control_core::calendar::Calendar;
 use hyperverge_control_core::time;
@@ -7,7 +8,7 @@ use jiff::civil::DateTime;
 use serde::{Deserialize, Deserializer, Serialize, Serializer, de};
 use std::fmt;
 
-/// A time in UTC.
+/// A timestamp in UTC.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
 #[cfg_attr(feature = "openapi", derive(utoipa::ToSchema))]
 #[cfg_attr(feature = "openapi", schema(value_type = String, format = DateTime, example = "2026-01-31T12:00:00.000Z"))]
@@ -37,17 +38,18 @@ impl Serialize for Timestamp {
     }
 }
 
-/// The rule for times in requests.
+/// The error message for an invalid timestamp.
 pub const RULE: &str = "must be a time such as 2026-01-31T12:00:00Z or 2026-01-31 12:00 (UTC)";
 
-/// Forms without an offset, which mean UTC. Their numbers need no leading zeros.
+/// Accepted formats without an offset, which default to UTC. Leading zeros are optional.
 const IN_UTC: [&str; 3] = ["%Y-%m-%dT%H:%M:%S%.f", "%Y-%m-%dT%H:%M", "%Y-%m-%d"];
 
-/// Unix times in seconds and in milliseconds, both from 2001 to 5138. The ranges do not overlap.
+/// Accepted Unix timestamps, covering the years 2001 to 5138. The ranges for seconds and
+/// milliseconds do not overlap, so the unit can be inferred.
 const UNIX_SECONDS: std::ops::Range<u64> = 1_000_000_000..100_000_000_000;
 const UNIX_MILLIS: std::ops::Range<u64> = 1_000_000_000_000..100_000_000_000_000;
 
-/// Converts a Unix time to milliseconds.
+/// Converts a Unix timestamp in either seconds or milliseconds to milliseconds.
 fn unix(number: u64) -> Option<i64> {
     let millis = match number {
         seconds if UNIX_SECONDS.contains(&seconds) => seconds * 1_000,
@@ -57,24 +59,29 @@ fn unix(number: u64) -> Option<i64> {
     i64::try_from(millis).ok()
 }
 
-/// Parses RFC 3339 with any offset or none, a date alone (midnight), or a Unix time. Returns whole
-/// milliseconds, or `None` for other text and for times before 1970.
+/// Parses an RFC 3339 timestamp with an optional offset, a date (as midnight) or a Unix timestamp.
+///
+/// Returns milliseconds since the Unix epoch, or `None` if the input is invalid or before 1970.
 pub fn parse(text: &str) -> Option<i64> {
-    // Typeset text has a minus sign of its own.
+    // Accept the Unicode minus sign, which appears in text copied from typeset documents.
     let text = text.trim().to_ascii_uppercase().replace('\u{2212}', "-");
     if let Ok(number) = text.parse() {
         return unix(number);
     }
+
     let text = match text.strip_suffix("UTC").or_else(|| text.strip_suffix("GMT")) {
         Some(time) => format!("{}Z", time.trim_end()),
         None => text,
     };
-    // A plus sign that is not encoded in a query string arrives as a space.
+
+    // Restore the offset's `+`, which is decoded as a space if it was not escaped in a query
+    // string.
     let text = match text.rsplit_once(' ') {
         Some((time, offset)) if time.contains('T') => format!("{time}+{offset}"),
         _ => text.replacen(' ', "T", 1),
     };
-    // RFC 3339 needs seconds, and a colon in the offset. People often leave them out.
+
+    // Add the seconds and the colon in the offset, which RFC 3339 requires but users often omit.
     let text = match text.split_at_checked("2026-01-31T12:00".len()) {
         Some((minutes, offset)) if offset.starts_with(['Z', '+', '-']) => {
             format!("{minutes}:00{offset}")
@@ -87,6 +94,7 @@ pub fn parse(text: &str) -> Option<i64> {
         }
         _ => text,
     };
+
     let in_utc = || IN_UTC.into_iter().find_map(|form| DateTime::strptime(form, &text).ok());
     date::parse_rfc3339(&text)
         .or_else(|| date::parse_rfc3339(&format!("{text}Z")))
@@ -94,7 +102,7 @@ pub fn parse(text: &str) -> Option<i64> {
         .filter(|ms| *ms >= 0)
 }
 
-/// Like [`parse`], but a time without an offset is in the calendar's time zone.
+/// Like [`parse`], but interprets a time without an offset in the calendar's time zone.
 pub fn parse_in(text: &str, calendar: &Calendar) -> Option<i64> {
     let bare = text.trim().to_ascii_uppercase().replacen(' ', "T", 1);
     let local = IN_UTC.into_iter().find_map(|form| DateTime::strptime(form, &bare).ok());
@@ -104,7 +112,8 @@ pub fn parse_in(text: &str, calendar: &Calendar) -> Option<i64> {
         .filter(|ms| *ms >= 0)
 }
 
-/// Whether the text is an offset such as `+0200`, which `date +%z` prints.
+/// Returns `true` if `text` is an offset without a colon, such as the `+0200` printed by
+/// `date +%z`.
 fn is_short_offset(text: &str) -> bool {
     text.strip_prefix(['+', '-']).is_some_and(|rest| rest.bytes().all(|b| b.is_ascii_digit()))
 }

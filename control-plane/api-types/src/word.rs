@@ -1,11 +1,12 @@
-//! A word of a list, which a newer control plane may extend.
+//! A forward-compatible wrapper for enums that a newer control plane may extend.
 
 use serde::de::value::{Error, StrDeserializer};
 use serde::de::{DeserializeOwned, Deserializer};
 use serde::{Deserialize, Serialize};
 use std::fmt;
 
-/// A value of the enum `T` in an answer, or a word that this version does not know.
+/// An enum value in a response: either a variant of `T`, or a string that this version does not
+/// recognise.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize)]
 #[serde(untagged)]
 pub enum Word<T> {
@@ -14,14 +15,14 @@ pub enum Word<T> {
 }
 
 impl<T: DeserializeOwned> Word<T> {
-    /// Reads any word.
+    /// Parses a string, preserving it as is if it is not a known variant.
     pub fn parse(word: String) -> Self {
         T::deserialize(StrDeserializer::<Error>::new(&word)).map_or(Self::Other(word), Self::Known)
     }
 }
 
 impl<T: Copy + PartialEq> Word<T> {
-    /// The value, if this version knows the word.
+    /// Returns the variant, or `None` if it is not recognised.
     pub fn known(&self) -> Option<T> {
         match self {
             Self::Known(value) => Some(*value),
@@ -29,13 +30,13 @@ impl<T: Copy + PartialEq> Word<T> {
         }
     }
 
-    /// Whether it is the word of `value`.
+    /// Returns `true` if this is the known variant `value`.
     pub fn is(&self, value: T) -> bool {
         self.known() == Some(value)
     }
 }
 
-/// The empty word, for a field that an older control plane does not send.
+/// Defaults to an empty string, for fields that older control planes do not send.
 impl<T> Default for Word<T> {
     fn default() -> Self {
         Self::Other(String::new())
@@ -54,7 +55,7 @@ impl<T: Serialize> fmt::Display for Word<T> {
     }
 }
 
-/// Compares the published word, as tests of the API do.
+/// Compares with the serialised form, which is convenient in API tests.
 impl<T: Serialize> PartialEq<&str> for Word<T> {
     fn eq(&self, word: &&str) -> bool {
         let own = self.to_string();

@@ -1,7 +1,7 @@
-//! Serves everything below the path of `public_url` too, such as `/monitoring`.
+//! Supports a path prefix in `public_url`, such as `/monitoring`.
 //!
-//! A request may come with or without that path, so a reverse proxy may remove it or not. Links,
-//! redirects and cookies always have it.
+//! Requests are accepted with or without the prefix, so it does not matter whether a reverse proxy
+//! strips it. Links, redirects and cookies always include it.
 
 use axum::extract::{Request, State};
 use axum::middleware::Next;
@@ -15,7 +15,8 @@ tokio::task_local! {
     static BASE_PATH: String;
 }
 
-/// The path of `public_url` without a slash at its end, for links in the present answer.
+/// Returns the path of `public_url` without a trailing slash, for building links in the current
+/// response.
 pub(crate) fn base_path() -> String {
     BASE_PATH.try_with(String::clone).unwrap_or_default()
 }
@@ -29,7 +30,9 @@ pub(super) async fn below_base_path(
     let base = url.map(|url| url.path().trim_end_matches('/').to_owned()).unwrap_or_default();
     let is_metrics = |path: &str| path.trim_matches('/') == "metrics";
     let below = without(request.uri(), &base);
-    // Proxies hide `/metrics`, so no other path through them may lead there.
+
+    // Reverse proxies are expected to block `/metrics`, so reject alternative paths that would
+    // bypass that rule.
     let path = request.uri().path();
     let is_hidden =
         !shared.settings().server.proxied_metrics && super::client::names_client(request.headers());
@@ -38,6 +41,7 @@ pub(super) async fn below_base_path(
     {
         return StatusCode::NOT_FOUND.into_response();
     }
+
     if base.is_empty() {
         return next.run(request).await;
     }
@@ -49,10 +53,17 @@ pub(super) async fn below_base_path(
     response
 }
 
-/// `None` if the URI is not below `base`.
+/// Removes the prefix `base` from the URI's path. Returns `None` if the path is not under `base`.
 fn without(uri: &Uri, base: &str) -> Option<Uri> {
-    let rest = uri.path().strip_prefix(base).filter(|_| !base.is_empty())?;
-    let path = Some(if rest.is_empty() { "/" } else { rest }).filter(|it| it.starts_with('/'))?;
+    if base.is_empty() {
+        return None;
+    }
+    let rest = uri.path().strip_prefix(base)?;
+    let path = if rest.is_empty() { "/" } else { rest };
+    if !path.starts_with('/') {
+        return None;
+    }
+
     let query = uri.query().map(|query| format!("?{query}")).unwrap_or_default();
     let mut parts = uri.clone().into_parts();
     parts.path_and_query = Some(format!("{path}{query}").parse().ok()?);

@@ -1,4 +1,4 @@
-//! Reads and decompresses the body of a request.
+//! Reads and decompresses request bodies.
 
 use super::Problem;
 use crate::limits::{BODIES_SCANNED, BODY_SCANNED_IN_PLACE, REQUEST_BODY};
@@ -12,11 +12,12 @@ use http_body_util::BodyExt;
 use std::io::Read;
 use tokio::sync::Semaphore;
 
-/// Bytes that are decompressed before other requests get their turn.
+/// Number of bytes to decompress before yielding to other tasks.
 const PART_BYTES: u64 = 64 * 1024;
 
-/// Reads a body. The limit applies before and after decompression. `reserve` gets the size of each
-/// allocation, and may refuse it.
+/// Reads a request body, applying `limit` both before and after decompression.
+///
+/// `reserve` is called with the size of each allocation, and can reject it by returning an error.
 pub(super) async fn read(
     request: Request,
     limit: u32,
@@ -32,7 +33,8 @@ pub(super) async fn read(
     Ok(if gzip { decompress(&bytes, buffer()).await? } else { bytes }.into())
 }
 
-/// Runs `work` on a body. A large one gets its own thread, so that it delays no other request.
+/// Runs `work` on `body`. Large bodies are processed on a blocking thread, so that they don't delay
+/// other requests.
 pub(super) async fn scan<T: Send + 'static>(
     body: Bytes,
     work: impl FnOnce(&Bytes) -> T + Send + 'static,
@@ -41,6 +43,7 @@ pub(super) async fn scan<T: Send + 'static>(
     if body.len() <= BODY_SCANNED_IN_PLACE {
         return Ok(work(&body));
     }
+
     let place = PLACES.acquire().await.map_err(Problem::internal)?;
     let scanned = tokio::task::spawn_blocking(move || {
         let _place = place;
@@ -49,7 +52,7 @@ pub(super) async fn scan<T: Send + 'static>(
     scanned.await.map_err(Problem::internal)
 }
 
-/// Bytes with a limit, whose memory is reserved before it is allocated.
+/// A size-limited buffer that reserves memory before allocating it.
 struct Buffer<R> {
     bytes: Vec<u8>,
     limit: usize,
@@ -63,6 +66,7 @@ impl<R: Fn(usize) -> Result<(), Problem>> Buffer<R> {
         if needed > *limit {
             return Err(Problem::too_large(format!("the body must be at most {limit} bytes")));
         }
+
         if needed > bytes.capacity() {
             let capacity = (2 * bytes.capacity()).clamp(needed, *limit);
             reserve(capacity - bytes.capacity())?;
@@ -80,7 +84,7 @@ async fn receive(
     mut body: Body,
     mut whole: Buffer<impl Fn(usize) -> Result<(), Problem>>,
 ) -> Result<Vec<u8>, Problem> {
-    // With `Content-Length`, a body that does not fit is refused before it arrives.
+    // If `Content-Length` is known, reject an oversized body before reading it.
     whole.make_room(usize::try_from(body.size_hint().lower()).unwrap_or(usize::MAX))?;
     while let Some(frame) = body.frame().await {
         let frame = frame.map_err(|_| Problem::malformed("the body is incomplete"))?;
@@ -104,7 +108,7 @@ fn is_gzip(headers: &HeaderMap) -> Result<bool, Problem> {
     Ok(gzip)
 }
 
-/// Works in parts, so that a small compressed body cannot fill the memory.
+/// Decompresses a gzip body in chunks, so that a decompression bomb cannot exhaust memory.
 async fn decompress(
     bytes: &[u8],
     mut whole: Buffer<impl Fn(usize) -> Result<(), Problem>>,

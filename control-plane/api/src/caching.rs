@@ -1,7 +1,7 @@
-//! Adds an `ETag` to each answer to GET: the tag of the handler, or a hash of the body.
+//! Conditional GET support.
 //!
-//! A client sends the tag back in `If-None-Match`. If the answer is the same, it gets 304 without
-//! a body.
+//! Each response gets an `ETag`, which is a hash of the body unless the handler has set one. If it
+//! matches the client's `If-None-Match`, the response becomes HTTP 304 with no body.
 
 use super::precondition::names_any;
 use axum::body::Body;
@@ -11,10 +11,10 @@ use http::{HeaderMap, HeaderValue, Method, StatusCode};
 use http_body_util::{BodyExt, Collected};
 use sha2::{Digest, Sha256};
 
-/// How many bytes of the hash a tag has.
+/// Number of hash bytes used in a generated `ETag`.
 const HASH_BYTES: usize = 16;
 
-/// The tags of the answers that the client has stored.
+/// The entity tags of the responses that the client has cached, from `If-None-Match`.
 pub(super) struct ClientTags {
     reads: bool,
     tags: Vec<HeaderValue>,
@@ -26,15 +26,16 @@ impl ClientTags {
         Self { reads: *method == Method::GET, tags }
     }
 
-    /// Adds the tag to the answer, or returns 304 if the client has the same one.
+    /// Adds an `ETag` to the response, and converts it to HTTP 304 if the client's copy is current.
     pub(super) async fn answer(self, response: Response) -> Response {
         let stored = response.headers().get(CACHE_CONTROL).is_none_or(|how| how != "no-store");
         if !self.reads || response.status() != StatusCode::OK || !stored {
             return response;
         }
+
         let (mut parts, mut body) = response.into_parts();
         let tag = match parts.headers.get(ETAG) {
-            // The body may be a long stream.
+            // Use the handler's tag without buffering the body, which may be a long stream.
             Some(tag) => tag.clone(),
             None => {
                 let Ok(whole) = body.collect().await.map(Collected::to_bytes) else {
@@ -44,10 +45,12 @@ impl ClientTags {
                 hash(&whole)
             }
         };
+
         let headers = &mut parts.headers;
         headers.insert(ETAG, tag.clone());
         headers.entry(CACHE_CONTROL).or_insert(HeaderValue::from_static("private, no-cache"));
         headers.append(VARY, ACCEPT_ENCODING.into());
+
         if !names_any(&self.tags, &tag) {
             return Response::from_parts(parts, body);
         }

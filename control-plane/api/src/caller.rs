@@ -1,9 +1,9 @@
-//! The caller of a request, from its `Authorization: Bearer` header: a person with an access token,
-//! or a program with an API token.
+//! Authenticates requests using the `Authorization: Bearer` header, which contains either a user's
+//! access token or an API token.
 //!
-//! Each request's [`Caller`] is checked against the database. So a changed role, a changed password
-//! or a sign-out takes effect at once, on every replica. Handlers name the role that they need in
-//! their signature: [`Viewer`], [`Editor`] or [`Admin`].
+//! The [`Caller`] is checked against the database on every request, so role changes, password
+//! changes and sign-outs take effect immediately on all replicas. Handlers declare the role they
+//! require by taking a [`Viewer`], [`Editor`] or [`Admin`] argument.
 
 use crate::client::ClientNetwork;
 use crate::limits::TOKEN_USE_WAIT;
@@ -18,20 +18,20 @@ use hyperverge_control_services::auth::access::AccessError;
 use hyperverge_control_services::auth::opaque;
 use hyperverge_control_store::{api_tokens, login_sessions};
 
-/// A signed-in person.
+/// Extractor that requires a user session rather than an API token.
 #[derive(Debug, Clone, Copy)]
 pub struct SignedIn {
     pub caller: Caller,
     pub family: SessionId,
 }
 
-/// A caller who may read.
+/// Extractor for a caller with read access.
 #[derive(Debug, Clone, Copy)]
 pub struct Viewer(pub Caller);
-/// A caller who may change monitors and channels.
+/// Extractor for a caller who may modify monitors and channels.
 #[derive(Debug, Clone, Copy)]
 pub struct Editor(pub Caller);
-/// A caller who may change regions, agents and enrolment tokens.
+/// Extractor for a caller who may manage regions, agents and enrolment tokens.
 #[derive(Debug, Clone, Copy)]
 pub struct Admin(pub Caller);
 
@@ -46,12 +46,14 @@ impl FromRequestParts<Api> for Caller {
         if opaque::API.is_one(token) {
             return program(api, token, network).await;
         }
+
         let claims = api.access.read(token).map_err(|error| match error {
             AccessError::Expired => Problem::unauthenticated("the access token has expired"),
             AccessError::Invalid | AccessError::Encode(_) => {
                 Problem::unauthenticated("the access token is not valid here")
             }
         })?;
+
         let mut tx = api.shared.store.read().await?;
         let standing =
             login_sessions::standing(&mut tx, claims.org, claims.sub, claims.sid).await?;
@@ -69,15 +71,19 @@ async fn program(api: &Api, token: &str, network: Network) -> Result<Caller, Pro
     let refused =
         || Problem::unauthenticated("the API token is not valid, has expired or is revoked");
     let hash = opaque::API.hash_of(token).ok_or_else(refused)?;
+
     let mut tx = api.shared.store.read().await?;
     let now = tx.now().await?;
     let found = api_tokens::by_hash(&mut tx, hash, now).await?;
     drop(tx);
+
     let (organisation, token) = found.ok_or_else(refused)?;
     let role = token.present_role().ok_or_else(|| {
         Problem::unauthenticated("the person of this API token is suspended or was removed; an admin can take the token over")
     })?;
-    // A read must not wait for a busy writer. A later request stores the use.
+
+    // Don't make a read request wait for a busy database writer. A later request will record the
+    // token's use instead.
     if api_tokens::is_news(&token, now)
         && let Ok(Ok(mut tx)) = tokio::time::timeout(TOKEN_USE_WAIT, api.shared.store.begin()).await
     {

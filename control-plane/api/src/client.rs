@@ -1,4 +1,4 @@
-//! Finds the address of the client, for the rate limit and the limits on sign-ins.
+//! Determines the client's IP address, for rate limiting and sign-in throttling.
 
 use super::Api;
 use axum::extract::{ConnectInfo, FromRequestParts};
@@ -13,11 +13,13 @@ use std::sync::Once;
 
 const X_FORWARDED_FOR: &str = "x-forwarded-for";
 
-/// The network of the client. Behind a trusted proxy, it is the network that the proxy names.
+/// Extractor for the client's network. Behind a trusted proxy, it is taken from the forwarding
+/// headers.
 #[derive(Debug, Clone, Copy)]
 pub struct ClientNetwork(pub Network);
 
-/// The client's address. `None` behind a proxy that is not trusted, because all clients would share its address.
+/// Extractor for the client's IP address. It is `None` behind an untrusted proxy, where all clients
+/// would appear to have the proxy's address.
 #[derive(Debug, Clone, Copy)]
 pub struct ClientAddress(pub Option<IpAddr>);
 
@@ -40,30 +42,32 @@ impl FromRequestParts<Api> for ClientAddress {
     }
 }
 
-/// The address of the connection, and the address of the client behind it.
+/// Returns the IP addresses of the connection's peer and of the originating client.
 async fn addresses(parts: &mut Parts, api: &Api) -> (IpAddr, IpAddr) {
     let peer = ConnectInfo::<SocketAddr>::from_request_parts(parts, api).await.ok();
     let peer = peer.map_or(IpAddr::V4(Ipv4Addr::UNSPECIFIED), |info| info.0.ip());
     (peer, client_behind(peer, &parts.headers, &api.shared.settings().server))
 }
 
-/// The address of the client whose request came from `peer`.
+/// Returns the IP address of the originating client for a request received from `peer`.
 pub fn client_behind(peer: IpAddr, headers: &HeaderMap, settings: &ServerSettings) -> IpAddr {
     let headers = ProxyHeaders {
         forwarded: lines(headers, FORWARDED),
         x_forwarded_for: lines(headers, X_FORWARDED_FOR),
     };
-    // The check of the settings has refused entries that cannot be parsed.
+    // Parse errors can be ignored, because the entries were validated when the settings were
+    // loaded.
     let proxies = settings.trusted_proxies.iter().filter_map(|entry| entry.parse().ok());
     client_address(peer, &headers, &proxies.collect::<Vec<_>>())
 }
 
-/// Whether a proxy has passed the request on.
+/// Returns `true` if the request has been forwarded by a proxy.
 pub(super) fn names_client(headers: &HeaderMap) -> bool {
     headers.contains_key(FORWARDED) || headers.contains_key(X_FORWARDED_FOR)
 }
 
-/// Logs once that the headers of a proxy are ignored, because the settings name no proxy.
+/// Logs a one-time warning if forwarding headers are being ignored because no trusted proxies are
+/// configured.
 pub(super) fn warn_of_ignored_headers(settings: &ServerSettings, headers: &HeaderMap) {
     static WARNED: Once = Once::new();
     if settings.trusted_proxies.is_empty() && names_client(headers) {
@@ -76,7 +80,8 @@ pub(super) fn warn_of_ignored_headers(settings: &ServerSettings, headers: &Heade
     }
 }
 
-/// Invalid UTF-8 affects only its own entry.
+/// Returns all values of a header. Decoding is lossy, so that invalid UTF-8 in one entry does not
+/// affect the others.
 fn lines(headers: &HeaderMap, name: impl AsHeaderName) -> Vec<String> {
     let lines = headers.get_all(name).iter();
     lines.map(|line| String::from_utf8_lossy(line.as_bytes()).into_owned()).collect()

@@ -1,9 +1,8 @@
-//! Serves the built console (`control-plane/console/`). The program embeds it, so that a new console does
-//! not compile this crate again.
+//! Serves the web console built from `control-plane/console/`.
 //!
-//! Files under `/assets/` have a hash of their content in their name, so browsers keep them for a
-//! year. Every other path under `/ui/` is a page, and the console's script shows the one in the
-//! address.
+//! The files are embedded by the binary crate, so that rebuilding the console does not recompile
+//! this crate. File names under `/assets/` include a content hash, so browsers can cache them for a
+//! year. Every path under `/ui/` returns the same page, and is routed on the client.
 
 use crate::{Api, Problem, base_path};
 use axum::Router;
@@ -17,14 +16,15 @@ const ABSENT: &str = "<!doctype html><title>HyperVerge</title><p>This binary was
     rebuild, or install a package.";
 const HTML: &str = "text/html; charset=utf-8";
 
-/// The path and the content of each file of the console. Empty if it was not built.
+/// The path and contents of each console file. Empty if the console was not built.
 pub type ConsoleFiles = &'static [(&'static str, &'static [u8])];
 
-/// The console's routes.
+/// Returns the routes that serve the console.
 pub(crate) fn router(files: ConsoleFiles) -> Router<Api> {
     let page = get(async move || page(files));
     Router::new()
-        // Links in notifications end in `#incident-…`. Browsers keep that part in a redirect.
+        // Links in notifications end in `#incident-…`, and browsers preserve that fragment across
+        // this redirect.
         .route("/", get(async || Redirect::to("/ui/")))
         .route("/ui", page.clone())
         .route("/ui/", page.clone())
@@ -49,6 +49,7 @@ fn asset(files: ConsoleFiles, name: &str) -> Result<Response, Problem> {
         "woff2" => "font/woff2",
         _ => "application/octet-stream",
     };
+
     let headers = [(CONTENT_TYPE, kind), (CACHE_CONTROL, "public, max-age=31536000, immutable")];
     Ok((headers, found).into_response())
 }

@@ -1,6 +1,7 @@
-//! Lets browser applications of other origins call the API, if `server.cors_origins` lists them.
+//! CORS support for the origins listed in `server.cors_origins`.
 //!
-//! It allows no cookies, which only the console needs. Other applications send `Authorization`.
+//! Cookies are not allowed in cross-origin requests. Only the console needs them, and other
+//! applications send `Authorization` instead.
 
 use super::Api;
 use crate::limits::CORS_REMEMBERED;
@@ -36,7 +37,7 @@ const EXPOSED: [HeaderName; 6] = [
     HeaderName::from_static("idempotent-replayed"),
 ];
 
-/// The origins whose pages may call the API.
+/// The origins that may call the API from a browser.
 pub(super) enum Origins {
     Any,
     These(Vec<HeaderValue>),
@@ -47,12 +48,13 @@ impl Origins {
         if settings.cors_origins.iter().any(|entry| entry == "*") {
             return Self::Any;
         }
-        // The check of the settings has refused entries that cannot be parsed.
+        // Parse errors can be ignored, because the entries were validated when the settings were
+        // loaded.
         let origins = settings.cors_origins.iter().filter_map(|entry| origin(entry).ok());
         Self::These(origins.filter_map(|origin| HeaderValue::try_from(origin).ok()).collect())
     }
 
-    /// Whether a page of an allowed origin sent the request with these headers.
+    /// Returns `true` if the request's `Origin` header is allowed.
     pub(super) fn allow(&self, headers: &HeaderMap) -> bool {
         match self {
             Self::Any => true,
@@ -63,13 +65,14 @@ impl Origins {
     }
 }
 
-/// Answers preflight requests, and adds headers that say which pages may read an answer.
+/// Middleware that handles preflight requests and adds CORS headers to responses.
 pub(super) async fn cors(State(api): State<Api>, request: Request, next: Next) -> Response {
     let allowed = match Origins::of(&api.shared.settings().server) {
         Origins::Any => AllowOrigin::any(),
         Origins::These(origins) if origins.is_empty() => return next.run(request).await,
         Origins::These(origins) => AllowOrigin::list(origins),
     };
+
     let layer = CorsLayer::new()
         .allow_origin(allowed)
         .allow_methods(METHODS)

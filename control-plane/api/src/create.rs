@@ -1,8 +1,9 @@
-//! Requests that create something, with or without an `Idempotency-Key`.
+//! Shared handling for requests that create resources, including `Idempotency-Key` support.
 //!
-//! The handler calls [`Create::begin`]. If the same request was made before, it gets the stored
-//! answer. Otherwise it gets a transaction, does its work, and calls [`Create::finish`]. Stored
-//! answers are encrypted with the wrapping key, because some contain a secret.
+//! A handler first calls [`CreateOperation::begin`]. If the request is a retry, this returns the
+//! stored response. Otherwise the handler does its work in the transaction provided, and then calls
+//! [`CreateOperation::finish`]. Stored responses are encrypted with the wrapping key, because some
+//! contain secrets.
 
 use super::precondition::etag;
 use super::{Api, Problem};
@@ -27,7 +28,7 @@ const IDEMPOTENCY_KEY: HeaderName = HeaderName::from_static("idempotency-key");
 const REPLAYED: HeaderName = HeaderName::from_static("idempotent-replayed");
 const KEY_BYTES: usize = 255;
 
-/// The request's `Idempotency-Key`, if it has one, and its path.
+/// Extractor for a create request's path and optional `Idempotency-Key`.
 #[derive(Debug, Clone)]
 pub struct CreateRequest {
     key: Option<String>,
@@ -43,6 +44,7 @@ impl FromRequestParts<Api> for CreateRequest {
             .get::<axum::extract::OriginalUri>()
             .map_or_else(|| parts.uri.path(), |uri| uri.path())
             .to_owned();
+
         let Some(value) = parts.headers.get(IDEMPOTENCY_KEY) else {
             return Ok(Self { key: None, path });
         };
@@ -54,18 +56,18 @@ impl FromRequestParts<Api> for CreateRequest {
     }
 }
 
-/// A request that creates something, and is not finished.
+/// A create request in progress.
 #[derive(Debug)]
 pub struct Create {
-    /// The transaction for the work.
+    /// The transaction in which to create the resource.
     pub tx: Tx,
-    /// The time of the database, in milliseconds.
+    /// The current time according to the database.
     pub now: Timestamp,
     caller: Caller,
     request: CreateRequest,
 }
 
-/// A new request, or the stored answer of an earlier one.
+/// Either a new operation, or the stored response to an identical earlier request.
 #[derive(Debug)]
 pub enum Begun {
     Fresh(Create),
@@ -73,7 +75,8 @@ pub enum Begun {
 }
 
 impl Create {
-    /// Begins. `body` is the unchanged body of the request.
+    /// Starts a transaction and claims the idempotency key, if there is one. `body` must be the raw
+    /// request body.
     pub async fn begin(
         api: &Api,
         caller: Caller,
@@ -82,6 +85,7 @@ impl Create {
     ) -> Result<Begun, Problem> {
         let mut tx = api.shared.store.begin().await?;
         let now = tx.now().await?;
+
         if let Some(key) = &request.key {
             let hash = request_hash(&caller, &request.path, body);
             let organisation = caller.organisation;
@@ -93,14 +97,17 @@ impl Create {
         Ok(Begun::Fresh(Self { tx, now, caller, request }))
     }
 
-    /// Commits, and answers 201 with `body`. Its `id` becomes `Location`, and its `revision`
-    /// becomes `ETag`. The audit log receives only the [`Auditable`] fields of `body`.
+    /// Commits the transaction and returns HTTP 201 with `body`.
+    ///
+    /// The `Location` and `ETag` headers are derived from its `id` and `revision`. Only its
+    /// [`Auditable`] fields are written to the audit log.
     pub async fn finish(
         mut self,
         api: &Api,
         body: &(impl Serialize + Auditable),
     ) -> Result<Response, Problem> {
         record(&mut self.tx, &self.caller, &self.request.path, body).await?;
+
         let json = serde_json::to_string(body).map_err(Problem::internal)?;
         if let Some(key) = &self.request.key {
             let place = sealed_answer_place(self.caller.organisation, key);
@@ -109,12 +116,13 @@ impl Create {
             let text = STANDARD.encode(sealed);
             idempotency::settle(&mut self.tx, self.caller.organisation, key, status, &text).await?;
         }
+
         self.tx.commit().await?;
         Ok(created(&self.request.path, json))
     }
 }
 
-/// Writes the new resource to the audit log. Its kind comes from the path.
+/// Records the new resource in the audit log, deriving its kind from the request path.
 async fn record(
     tx: &mut Tx,
     caller: &Caller,
@@ -126,6 +134,7 @@ async fn record(
     let text = |name: &str| view[name].as_str().unwrap_or_default().to_owned();
     let names = ["name", "comment", "region", "text", "reason", "title"].map(text);
     let name = names.iter().find(|name| !name.is_empty()).cloned().unwrap_or_default();
+
     let act = Act {
         action: "created",
         kind: kind.strip_suffix('s').unwrap_or(kind),
@@ -151,16 +160,18 @@ async fn replay(
         let rule = "was used for another request; use a new key for each request";
         return Err(Problem::field("Idempotency-Key", rule));
     }
+
     let sealed = STANDARD.decode(&answered.body).map_err(Problem::internal)?;
     let place = sealed_answer_place(caller.organisation, key);
     let json = api.shared.keys.open_sealed(place.as_bytes(), &sealed).map_err(Problem::internal)?;
     let json = String::from_utf8(json).map_err(Problem::internal)?;
+
     let mut response = created(&request.path, json);
     response.headers_mut().insert(REPLAYED, HeaderValue::from_static("true"));
     Ok(response)
 }
 
-/// A hash of the request and its author, to recognise the same request again.
+/// Hashes the caller, path and body, to verify that a retry matches the original request.
 fn request_hash(caller: &Caller, path: &str, body: &[u8]) -> Vec<u8> {
     let mut hash = Sha256::new();
     hash.update(caller.user.as_bytes());
@@ -170,7 +181,8 @@ fn request_hash(caller: &Caller, path: &str, body: &[u8]) -> Vec<u8> {
     hash.finalize().to_vec()
 }
 
-/// The name that binds an encrypted answer to its key and organisation.
+/// Returns the encryption context that binds a stored response to its organisation and idempotency
+/// key.
 pub fn sealed_answer_place(organisation: OrganisationId, key: &str) -> String {
     format!("idempotency/{organisation}/{key}")
 }
@@ -178,6 +190,7 @@ pub fn sealed_answer_place(organisation: OrganisationId, key: &str) -> String {
 fn created(path: &str, json: String) -> Response {
     let made: Value = serde_json::from_str(&json).unwrap_or_default();
     let mut response = (StatusCode::CREATED, json).into_response();
+
     let headers = response.headers_mut();
     headers.insert(CONTENT_TYPE, HeaderValue::from_static("application/json"));
     if let Some(id) = made["id"].as_str()

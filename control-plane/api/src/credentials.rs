@@ -1,10 +1,10 @@
-//! Reads cookies and HTTP basic authentication from a request.
+//! Extracts cookies and HTTP Basic credentials from request headers.
 
 use base64::prelude::{BASE64_STANDARD, Engine};
 use http::HeaderMap;
 use http::header::{AUTHORIZATION, COOKIE};
 
-/// The value of a cookie, unless it is empty.
+/// Returns the value of the cookie `name`, or `None` if it is missing or empty.
 pub(crate) fn cookie(headers: &HeaderMap, name: &str) -> Option<String> {
     let cookies = headers.get_all(COOKIE).iter().filter_map(|value| value.to_str().ok());
     let mut pairs = cookies.flat_map(|line| line.split(';')).filter_map(|one| one.split_once('='));
@@ -12,7 +12,7 @@ pub(crate) fn cookie(headers: &HeaderMap, name: &str) -> Option<String> {
     token.filter(|token| !token.is_empty()).map(str::to_owned)
 }
 
-/// The user and the password of RFC 7617.
+/// Returns the user name and password from a Basic `Authorization` header (RFC 7617).
 pub(crate) fn basic(headers: &HeaderMap) -> Option<(String, String)> {
     let (scheme, text) = headers.get(AUTHORIZATION)?.to_str().ok()?.split_once(' ')?;
     if !scheme.eq_ignore_ascii_case("basic") {

@@ -1,4 +1,4 @@
-//! Adds to every request: an id, headers, the body of errors, metrics, and a log entry.
+//! Middleware that handles request IDs, common response headers, error bodies, metrics and logging.
 
 use super::caching::ClientTags;
 use super::cors::Origins;
@@ -35,10 +35,10 @@ const SECURITY_HEADERS: [(&str, &str); 7] = [
     ("cross-origin-resource-policy", "same-origin"),
     ("permissions-policy", "camera=(), geolocation=(), microphone=(), payment=(), usb=()"),
 ];
-/// Two years. Sent only if `public_url` uses HTTPS.
+/// The HSTS header, valid for two years. It is sent only if `public_url` uses HTTPS.
 const HSTS: (&str, &str) = ("strict-transport-security", "max-age=63072000; includeSubDomains");
 
-/// The outermost layer of the API.
+/// The API's outermost middleware.
 pub(super) async fn exchange(State(api): State<Api>, request: Request, next: Next) -> Response {
     let started = hyperverge_control_base::clock::monotonic();
     let id = request_id(request.headers());
@@ -49,13 +49,16 @@ pub(super) async fn exchange(State(api): State<Api>, request: Request, next: Nex
         .get::<MatchedPath>()
         .map_or("unmatched", MatchedPath::as_str)
         .to_owned();
+
     let traced = RequestSpan::start(api.shared.spans.get(), request.headers());
     let trace_id = traced.as_ref().map(|it| it.context.trace_id_hex());
     let span = info_span!("request", request_id = %id, method = loggable(&method), route, trace_id);
+
     let settings = api.shared.settings();
     client::warn_of_ignored_headers(&settings.server, request.headers());
     let allowed = Origins::of(&settings.server).allow(request.headers());
     let kept = ClientTags::of(&method, request.headers());
+
     async {
         let mut response = match cross_site(&request) && !allowed {
             true => Problem::forbidden(CROSS_SITE).into_response(),
@@ -63,11 +66,13 @@ pub(super) async fn exchange(State(api): State<Api>, request: Request, next: Nex
         };
         response = write_problem(response, &id);
         response = kept.answer(response).await;
+
         add_headers(response.headers_mut(), &id, api.is_https());
         if let Some(policy) = response.extensions_mut().remove::<PagePolicy>() {
             policy.apply(CONTENT_SECURITY_POLICY, response.headers_mut());
         }
-        // Other sites may show a badge.
+
+        // Allow other sites to embed badges.
         let kind = response.headers().get(CONTENT_TYPE);
         if allowed || kind.is_some_and(|kind| kind == BADGE_TYPE) {
             let any = HeaderValue::from_static("cross-origin");
@@ -78,6 +83,7 @@ pub(super) async fn exchange(State(api): State<Api>, request: Request, next: Nex
         {
             response.headers_mut().insert(LINK, link);
         }
+
         let took = started.elapsed();
         let metrics = &api.shared.metrics;
         metrics.http_requests_total.with_label_values(&[response.status().as_str()]).inc();
@@ -93,7 +99,7 @@ pub(super) async fn exchange(State(api): State<Api>, request: Request, next: Nex
     .await
 }
 
-/// The method, or `other` if a client invented it.
+/// Returns the method's name for logs and traces, or `other` if it is non-standard.
 fn loggable(method: &Method) -> &str {
     const KNOWN: [Method; 7] = [
         Method::GET,
@@ -107,7 +113,8 @@ fn loggable(method: &Method) -> &str {
     if KNOWN.contains(method) { method.as_str() } else { "other" }
 }
 
-/// The request id of the client if it is a plain word, or a new one. It connects both logs.
+/// Returns the client's request ID if it is well-formed, so that client and server logs can be
+/// correlated. Otherwise, generates a new ID.
 fn request_id(headers: &HeaderMap) -> String {
     let plain = |id: &&str| {
         (1..=REQUEST_ID_BYTES).contains(&id.len())
@@ -118,26 +125,29 @@ fn request_id(headers: &HeaderMap) -> String {
         .map_or_else(|| hyperverge_control_base::clock::new_id::<Uuid>().to_string(), str::to_owned)
 }
 
-/// Whether a browser says that a page of another site sent a request that changes something. Such
-/// a request has no session, because the cookie is `SameSite=Strict`. This is a second protection.
+/// Returns `true` if the browser marked this as a state-changing request from another site.
+///
+/// This is defence in depth: such requests already carry no session, because the cookie is
+/// `SameSite=Strict`.
 fn cross_site(request: &Request) -> bool {
     let safe = matches!(*request.method(), Method::GET | Method::HEAD | Method::OPTIONS);
     let site = request.headers().get("sec-fetch-site").and_then(|value| value.to_str().ok());
     !safe && matches!(site, Some("cross-site" | "same-site"))
 }
 
-/// Writes the body of every error in the same form, and logs internal causes.
+/// Gives every error response a problem details body, and logs any internal cause.
 fn write_problem(mut response: Response, id: &str) -> Response {
     let status = response.status();
     let problem = match response.extensions_mut().remove::<Problem>() {
         Some(problem) => problem,
-        // HTML pages explain their errors themselves.
+        // HTML error pages already have a body.
         None if is_html(response.headers()) => return response,
         None if status.is_client_error() || status.is_server_error() => {
             Problem::from_status(status)
         }
         None => return response,
     };
+
     match (status, problem.causes()) {
         (StatusCode::INTERNAL_SERVER_ERROR, causes) => {
             error!(error = causes.unwrap_or_default(), "a request failed internally");
@@ -145,6 +155,7 @@ fn write_problem(mut response: Response, id: &str) -> Response {
         (_, Some(causes)) => warn!(error = causes, "a request could not be served"),
         (_, None) => {}
     }
+
     let (mut parts, _) = response.into_parts();
     parts.headers.insert(CONTENT_TYPE, HeaderValue::from_static("application/problem+json"));
     parts.headers.remove(CONTENT_LENGTH);

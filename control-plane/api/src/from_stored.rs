@@ -1,6 +1,7 @@
-//! Turns what the store returns into an answer of the API.
+//! Conversion from store types to API response types.
 
-/// Like [`From`], which this crate cannot implement when both types belong to other crates.
+/// A local equivalent of [`From`], which the orphan rule prevents this crate from implementing for
+/// two foreign types.
 pub(crate) trait FromStored<Stored> {
     fn from_stored(stored: Stored) -> Self;
 }

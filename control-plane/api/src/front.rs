@@ -1,8 +1,9 @@
-//! Ignores a slash at the end of a path, and compresses answers for clients that accept it. This
-//! applies to every path of the HTTP listener, including health and metrics.
+//! Trailing slash normalisation and response compression for every path on the HTTP listener,
+//! including health and metrics.
 //!
-//! It compresses only answers to GET. Other answers may contain a secret beside text that an
-//! attacker chose. Their compressed size would then reveal something about the secret.
+//! Only responses to GET are compressed. Other responses may contain a secret alongside
+//! attacker-controlled text, in which case the compressed size would leak information about the
+//! secret.
 
 use super::base_path::below_base_path;
 use crate::limits::COMPRESSED_FROM;
@@ -21,7 +22,8 @@ use tower_http::compression::CompressionLayer;
 use tower_http::compression::predicate::{NotForContentType, Predicate, SizeAbove};
 use tower_http::normalize_path::NormalizePath;
 
-/// Adds both to `router`, and serves the path of `public_url` and the hosts of status pages.
+/// Wraps `router` with path normalisation, compression, the `public_url` path prefix and custom
+/// domains for status pages.
 pub fn around(router: Router, shared: &Arc<Shared>) -> Router {
     let (state, shared) = (shared.clone(), shared.clone());
     let router = router.map_request(move |request| {
@@ -33,8 +35,8 @@ pub fn around(router: Router, shared: &Arc<Shared>) -> Router {
         .layer(from_fn_with_state(state, below_base_path))
 }
 
-/// Removes the original path, which may have a slash at its end. `Location` and idempotency keys
-/// need the path without it.
+/// Discards the original URI, which may have a trailing slash. `Location` headers and idempotency
+/// keys need the normalised path.
 fn forget_original_uri(mut request: Request) -> Request {
     request.extensions_mut().remove::<OriginalUri>();
     request
@@ -44,7 +46,8 @@ async fn compress(mut request: Request, next: Next) -> Response {
     if !matches!(*request.method(), Method::GET | Method::HEAD) {
         return next.run(request).await;
     }
-    // HEAD must return the headers of GET.
+
+    // Handle HEAD as GET, because it must return the same headers.
     let head = std::mem::replace(request.method_mut(), Method::GET) == Method::HEAD;
     let which = SizeAbove::new(COMPRESSED_FROM).and(NotForContentType::IMAGES);
     let service = CompressionLayer::new().compress_when(which).layer(next);
@@ -52,11 +55,13 @@ async fn compress(mut request: Request, next: Next) -> Response {
         Ok(response) => response.map(Body::new),
         Err(never) => match never {},
     };
+
     if response.headers().contains_key(CONTENT_ENCODING) {
         weaken(&mut response);
     }
     if response.status() == StatusCode::NOT_MODIFIED {
-        // The length is that of the whole answer, which is not sent.
+        // On a 304, `Content-Length` would have to describe the full response, which is not being
+        // sent.
         response.headers_mut().remove(CONTENT_LENGTH);
     }
     if head {
@@ -65,7 +70,8 @@ async fn compress(mut request: Request, next: Next) -> Response {
     response
 }
 
-/// Makes the tag weak. A strong tag identifies the exact bytes, and compression changes them.
+/// Marks the `ETag` as weak, because a strong tag identifies the exact bytes and compression
+/// changes them.
 fn weaken(response: &mut Response) {
     let tag = response.headers().get(ETAG).and_then(|tag| tag.to_str().ok());
     let strong = tag.filter(|tag| !tag.starts_with("W/"));

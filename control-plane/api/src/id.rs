@@ -1,4 +1,4 @@
-//! The id of the resource in a path. A resource with a name can be given by that too.
+//! Extracts a resource ID from the request path. Named resources can also be addressed by name.
 
 use super::input::Named;
 use super::{Api, Problem};
@@ -8,7 +8,7 @@ use hyperverge_control_core::ids;
 use hyperverge_control_core::people::Caller;
 use hyperverge_control_store::names::{self, Names};
 
-/// The part of a path before `{id}`, what errors call such a resource, and how to find it.
+/// Resources that can be addressed by name, as `(path prefix, noun for errors, name lookup)`.
 pub(super) const NAMED: [(&str, &str, &Names); 10] = [
     ("/monitors/", "monitor", &names::MONITORS),
     ("/channels/", "channel", &names::CHANNELS),
@@ -22,7 +22,8 @@ pub(super) const NAMED: [(&str, &str, &Names); 10] = [
     ("/people/", "person", &names::PEOPLE),
 ];
 
-/// The id in a path, or that of the name in it. A text that looks like an id is one.
+/// Extractor for the `{id}` path segment. A valid UUID is always treated as an ID, and anything
+/// else is looked up as a name.
 #[derive(Debug, Clone, Copy)]
 pub struct Id<I>(pub I);
 
@@ -34,18 +35,20 @@ impl<I: ids::Id> FromRequestParts<Api> for Id<I> {
         if let Ok(id) = text.parse() {
             return Ok(Self(I::from_uuid(id)));
         }
+
         let route = parts.extensions.get::<MatchedPath>().map_or("", MatchedPath::as_str);
         let Some((_, noun, names)) = NAMED.iter().find(|(before, ..)| is_named(route, before))
         else {
             return Err(Problem::not_found("id: an id is a UUID, as lists show it"));
         };
+
         let organisation = Caller::from_request_parts(parts, api).await?.organisation;
         let id = names.id(&mut api.shared.store.read().await?, organisation, &text).await?;
         id.map(Self).ok_or_else(|| Problem::not_found(noun))
     }
 }
 
-/// Whether the `{id}` of a route follows `before`.
+/// Returns `true` if `{id}` directly follows `prefix` in `route`.
 pub(super) fn is_named(route: &str, before: &str) -> bool {
     route.split_once("{id}").is_some_and(|(start, _)| start.ends_with(before))
 }

@@ -1,4 +1,4 @@
-//! Reads the body, the id and the query parameters of a request.
+//! Extractors for a request's body, path and query parameters.
 
 use super::admission::Memory;
 use super::{Api, Problem, body, weight};
@@ -13,17 +13,18 @@ use url::form_urlencoded;
 
 pub use super::id::Id;
 
-/// A body whose type is JSON or a JSON merge patch. It is not parsed yet.
+/// An unparsed request body with a JSON or JSON merge patch content type.
 #[derive(Debug, Clone)]
 pub struct JsonBody(pub Bytes);
 
 impl JsonBody {
-    /// Parses the body. An error names each wrong field and its rule.
+    /// Parses the body. On failure, the error lists every invalid field.
     pub fn read<T: DeserializeOwned>(&self) -> Result<T, Problem> {
         self.draft()?.judge(Vec::new()).map_err(Problem::invalid)
     }
 
-    /// Parses as much of the body as possible, so that one error can list all wrong fields.
+    /// Parses as much of the body as possible, so that the caller can validate further and report
+    /// all errors together.
     pub fn draft<T: DeserializeOwned>(&self) -> Result<Draft<T>, Problem> {
         self.document()?.draft().map_err(refused)
     }
@@ -33,7 +34,8 @@ impl JsonBody {
     }
 }
 
-/// An error without a field concerns the whole body.
+/// Converts parse errors to a response. An error with no field means that the whole body is
+/// malformed.
 pub(super) fn refused(problems: Vec<FieldProblem>) -> Problem {
     match problems.iter().find(|problem| problem.field.is_empty()) {
         Some(whole) => Problem::malformed(format!("the body {}", whole.rule)),
@@ -51,13 +53,14 @@ impl FromRequest<Api> for JsonBody {
 }
 
 impl JsonBody {
-    /// Receives a body of at most `limit` bytes.
+    /// Reads a JSON body of at most `limit` bytes.
     pub(super) async fn receive(request: Request, api: &Api, limit: u32) -> Result<Self, Problem> {
         if !is_json(request.headers()) {
             return Err(Problem::unsupported_media_type(
                 "Content-Type must be application/json (curl sets it with --json)",
             ));
         }
+
         let memory = Memory::of(&request, api);
         let json = body::read(request, limit, |bytes| memory.reserve(bytes)).await?;
         let too_large = |rule| Problem::too_large(format!("the body {rule}"));
@@ -73,7 +76,7 @@ fn is_json(headers: &HeaderMap) -> bool {
     matches!(essence.as_str(), "application/json" | "application/merge-patch+json")
 }
 
-/// The text of `{id}` in a path.
+/// Extractor for the raw `{id}` path segment.
 #[derive(Debug, Clone)]
 pub struct Named(pub String);
 
@@ -86,7 +89,7 @@ impl FromRequestParts<Api> for Named {
     }
 }
 
-/// Query parameters. An error names unknown, repeated and invalid ones.
+/// Extractor for query parameters. Unknown, duplicate and invalid parameters are reported by name.
 #[derive(Debug, Clone, Copy)]
 pub struct Params<T>(pub T);
 
@@ -100,7 +103,8 @@ impl<T: DeserializeOwned> FromRequestParts<Api> for Params<T> {
     }
 }
 
-/// Reads a field of a change. `null` restores the default, and a missing field changes nothing.
+/// Deserialises a field of a partial update, where `null` restores the default and an absent field
+/// is left unchanged.
 pub(super) fn or_default<'de, D, T>(deserializer: D) -> Result<Option<T>, D::Error>
 where
     D: serde::Deserializer<'de>,

@@ -1,32 +1,34 @@
-//! The REST API. The console and the public pages use its state and layers too.
+//! The REST API, along with the console and public pages, which share its state and middleware.
 //!
-//! A simple resource is one file under `v1/`, and uses the handlers of `resource`. Other resources are a
-//! folder, with a file for each endpoint. `#[utoipa::path]` has the path and the documentation of an
-//! endpoint. The OpenAPI document `docs/openapi.json` is made from it.
+//! Start with `routes`. A simple resource is a single file in `v1/` that uses the generic handlers
+//! in `resource`. Other resources have a directory with one file per endpoint. Each endpoint
+//! declares its path and documentation with `#[utoipa::path]`, from which `docs/openapi.json` is
+//! generated.
 //!
 //! To add an endpoint:
 //!
-//! 1. Write the handler, and add it to the `router()` of its resource. If the command line calls it,
-//!    its request and its answer belong in `control-plane/api-types/`.
+//! 1. Write the handler and add it to its resource's `router()`. If the CLI calls it, put the
+//!    request and response types in `control-plane/api-types/`.
 //! 2. Add a row to the matrix in `control-plane/tests/support/operations.rs`.
 //! 3. Run `hyperverge-control-plane openapi > docs/openapi.json`.
 //!
-//! [`caller`] checks who may call a handler. These modules do the rest:
+//! Handlers are built from these modules:
 //!
-//! | module | gives |
+//! | Module | Provides |
 //! |---|---|
-//! | [`input`] | JSON body, id in the path, query parameters |
-//! | [`client`] | the client's address, also behind a proxy |
-//! | [`page`] | the pages of a list |
+//! | [`caller`] | Authentication and role checks |
+//! | [`input`] | Extractors for JSON bodies, path IDs and query parameters |
+//! | [`client`] | The client's IP address, including behind a proxy |
+//! | [`page`] | Pagination |
 //! | [`precondition`] | `ETag` and `If-Match` |
 //! | [`create`] | `Idempotency-Key` |
-//! | [`problem`] | errors |
-//! | `resource` | complete handlers of simple resources |
-//! | [`returned`] | requests that repeat fields of an answer |
+//! | [`problem`] | Error responses |
+//! | `resource` | Complete handlers for simple resources |
+//! | [`returned`] | Support for requests that echo fields of a response |
 //!
-//! Every request passes `front` (slash at the end of the path, compression), then `exchange` (request id,
-//! errors, headers, log, and `caching`), then `cors`, then `admission` (rate limit and memory), and
-//! then reaches its handler.
+//! Before reaching its handler, a request passes through `front` (trailing slashes and
+//! compression), `exchange` (request IDs, errors, headers, logging and `caching`), `cors` and
+//! `admission` (rate and memory limits), in that order.
 
 mod admission;
 mod base_path;
@@ -81,17 +83,17 @@ use std::time::Duration;
 use tower_http::catch_panic::CatchPanicLayer;
 use tower_http::timeout::TimeoutLayer;
 
-/// The state that every handler can use.
+/// State shared by all handlers.
 #[derive(Debug, Clone)]
 pub struct Api {
     pub shared: Arc<Shared>,
     pub(crate) access: Arc<AccessTokens>,
     pub(crate) passwords: Arc<Passwords>,
     pub(crate) throttle: Arc<Throttle>,
-    /// For programs that send a password with every request. It is separate, so that a program
-    /// with an old password does not slow down people who sign in.
+    /// Throttles clients that send a password with every request. It is separate so that a client
+    /// with an outdated password does not slow down interactive sign-ins.
     pub(crate) scrapes: Arc<Throttle>,
-    /// For mails that people request without a session.
+    /// Throttles emails requested by unauthenticated users.
     pub(crate) mails: Arc<Throttle>,
     pub(crate) recent_passwords: Arc<RecentPasswords>,
     page_guard: Arc<PageGuard>,
@@ -129,8 +131,10 @@ impl Api {
     }
 }
 
-/// The routes of the API, the console and the public pages. [`around`] is still missing, so that more
-/// routes can be added first. The limits on sign-ins need `ConnectInfo<SocketAddr>` in each request.
+/// Builds the router for the API, the console and the public pages.
+///
+/// The caller must apply [`around`] after adding any further routes. Sign-in throttling requires
+/// `ConnectInfo<SocketAddr>` on each request.
 pub fn routes(shared: Arc<Shared>, bulk_writes: Arc<BulkWrites>, console: ConsoleFiles) -> Router {
     let (routes, _) = v1::routes().split_for_parts();
     let others = console::router(console).merge(pages::router()).merge(install::router());
@@ -141,7 +145,7 @@ pub fn routes(shared: Arc<Shared>, bulk_writes: Arc<BulkWrites>, console: Consol
     )
 }
 
-/// Adds the layers of every route, the innermost first. A request may take `longest`.
+/// Wraps `routes` in the common middleware, innermost first.
 fn layered(api: Api, routes: Router<Api>, longest: Duration) -> Router {
     let given_up = StatusCode::SERVICE_UNAVAILABLE;
     routes
@@ -154,7 +158,7 @@ fn layered(api: Api, routes: Router<Api>, longest: Duration) -> Router {
         .with_state(api)
 }
 
-/// The message of a panic in a handler.
+/// A panic caught in a handler, with its message.
 #[derive(Debug, thiserror::Error)]
 #[error("a handler panicked: {0}")]
 struct Panicked(String);
@@ -180,7 +184,7 @@ mod tests {
     use hyperverge_control_store::Store;
     use tower::ServiceExt;
 
-    /// The answer of `routes` under the layers, as status, headers and text.
+    /// Sends `GET /` through the middleware to `routes`, and returns the status, headers and body.
     async fn answer(
         public_url: &str,
         routes: Router<Api>,
@@ -195,8 +199,10 @@ mod tests {
             Keys::generate(&mut hyperverge_control_base::clock::rng()),
             settings,
         );
+
         let longest = Duration::from_millis(200);
         let router = layered(Api::new(Arc::new(shared)), routes, longest);
+
         let request = Request::get("/").body(Body::empty()).expect("a request");
         let response = router.oneshot(request).await.expect("infallible");
         let (parts, body) = response.into_parts();

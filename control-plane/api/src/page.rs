@@ -1,9 +1,9 @@
-//! The pages of a list. A request has `limit` and `cursor`, and an answer has `items`,
-//! `next_cursor` and the header `Link`.
+//! Keyset pagination. Requests take `limit` and `cursor`, and responses contain `items`,
+//! `next_cursor` and a `Link` header.
 //!
-//! A cursor is the encoded key of the last item. So every page is equally fast, and new or deleted
-//! items do not shift others. A handler reads one row more than the page has
-//! ([`PageQuery::rows`]). If that row exists, there is a next page.
+//! A cursor encodes the key of the last item, so every page is equally fast, and insertions or
+//! deletions do not shift other items. Handlers fetch one extra row ([`PageQuery::fetch_limit`]) to
+//! find out whether there is a next page.
 
 use super::Problem;
 use crate::limits;
@@ -18,20 +18,20 @@ use url::form_urlencoded;
 
 pub use hyperverge_api_types::Page;
 
-/// The two parameters of every list.
+/// The pagination parameters accepted by every list endpoint.
 #[derive(Debug, Clone, Default, Deserialize, utoipa::IntoParams)]
 #[serde(deny_unknown_fields)]
 #[into_params(parameter_in = Query)]
 pub struct PageQuery {
-    /// The number of items on a page, 1 to 200.
+    /// The number of items per page, from 1 to 200.
     #[param(default = 50, minimum = 1, maximum = 200)]
     pub limit: Option<i64>,
-    /// The `next_cursor` of the previous page. Leave it out to get the first page.
+    /// The `next_cursor` from the previous page. Omit it to get the first page.
     pub cursor: Option<String>,
 }
 
 impl PageQuery {
-    /// The number of items on a page.
+    /// Returns the validated page size.
     pub fn limit(&self) -> Result<i64, Problem> {
         match self.limit {
             None => Ok(limits::PAGE_DEFAULT),
@@ -40,12 +40,13 @@ impl PageQuery {
         }
     }
 
-    /// The number of rows to read from the database.
+    /// Returns the number of rows to fetch, which is one more than the page size.
     pub fn rows(&self) -> Result<i64, Problem> {
         Ok(self.limit()? + 1)
     }
 
-    /// The key after which the page begins. `None` for the first page.
+    /// Decodes the cursor into the key of the previous page's last item. Returns `None` for the
+    /// first page.
     pub fn after(&self) -> Result<Option<String>, Problem> {
         let Some(cursor) = &self.cursor else { return Ok(None) };
         let problem = || Problem::field("cursor", "must be the next_cursor of the previous page");
@@ -57,34 +58,35 @@ impl PageQuery {
         text.strip_prefix(CURSOR_VERSION).map(|key| Some(key.to_owned())).ok_or_else(problem)
     }
 
-    /// The same as [`Self::after`], for a key that `parse` reads.
+    /// Like [`Self::decode_cursor`], but parses the key with `parse`.
     pub fn after_key<K>(&self, parse: impl Fn(&str) -> Option<K>) -> Result<Option<K>, Problem> {
         let problem = || Problem::field("cursor", "must be the next_cursor of the previous page");
         self.after()?.map(|key| parse(&key).ok_or_else(problem)).transpose()
     }
 
-    /// The same as [`Self::after`], for lists whose key is an id.
+    /// Like [`Self::decode_cursor`], for lists keyed by ID.
     pub fn after_id<I: Id>(&self) -> Result<Option<I>, Problem> {
         self.after_key(|key| key.parse().ok().map(I::from_uuid))
     }
 
-    /// The same as [`Self::after`], for lists whose key is a number from 1. 0 for the first page.
+    /// Like [`Self::decode_cursor`], for lists keyed by a positive number. Returns 0 for the first
+    /// page.
     pub fn after_number(&self) -> Result<i64, Problem> {
         Ok(self.after_key(|key| key.parse().ok())?.unwrap_or(0))
     }
 }
 
-/// The first letter of a cursor. If the form of cursors changes, use another letter, so that old
-/// cursors are refused.
+/// Version prefix for cursors. Change it whenever the cursor format changes, so that old cursors
+/// are rejected.
 const CURSOR_VERSION: &str = "k";
 
-/// A page as the answer of a handler.
+/// A paginated response.
 #[derive(Debug)]
 pub struct Paged<T>(pub Page<T>);
 
 impl<T> Paged<T> {
-    /// A page with `rows`, which may have one row more than the page. `key` returns the key of an
-    /// item.
+    /// Creates a page from `rows`, where an extra row indicates that there is a next page. `key`
+    /// returns an item's cursor key.
     pub fn new(
         mut rows: Vec<T>,
         query: &PageQuery,
@@ -93,28 +95,29 @@ impl<T> Paged<T> {
         let limit = usize::try_from(query.limit()?).unwrap_or(usize::MAX);
         let more = rows.len() > limit;
         rows.truncate(limit);
-        let next = rows.last().filter(|_| more).map(key);
+        let next = if more { rows.last().map(key) } else { None };
         Ok(Self::continued(rows, next))
     }
 
-    /// A page of any length, after which the list continues at the key `next`.
+    /// Creates a page of any length, with a cursor that continues from `next_key`.
     pub fn continued(items: Vec<T>, next: Option<String>) -> Self {
         let next_cursor = next.map(|key| URL_SAFE_NO_PAD.encode(format!("{CURSOR_VERSION}{key}")));
         Self(Page { items, next_cursor })
     }
 
-    /// The same page with converted items.
+    /// Maps the page's items, keeping its cursor.
     pub fn map<U>(self, f: impl FnMut(T) -> U) -> Paged<U> {
         let Page { items, next_cursor } = self.0;
         Paged(Page { items: items.into_iter().map(f).collect(), next_cursor })
     }
 
-    /// The answer, with the `body` that is made from the page.
+    /// Builds a response whose JSON body is `to_body(page)`.
     pub fn respond<B: Serialize>(self, body: impl FnOnce(Page<T>) -> B) -> Response {
         let next = self.0.next_cursor.clone().map(NextCursor);
         let mut response = Json(body(self.0)).into_response();
         if let Some(next) = next {
-            // `exchange` adds the path and the other parameters of the request.
+            // The `exchange` middleware combines this with the request URI to build the `Link`
+            // header.
             response.extensions_mut().insert(next);
         }
         response
@@ -127,12 +130,12 @@ impl<T: Serialize> IntoResponse for Paged<T> {
     }
 }
 
-/// The cursor of the next page, for the header `Link`.
+/// A response extension that carries the next page's cursor, for the `Link` header.
 #[derive(Debug, Clone)]
 pub(super) struct NextCursor(String);
 
 impl NextCursor {
-    /// The header `Link` with the address of the next page after `uri`.
+    /// Builds the `Link` header that points to the page after `uri`.
     pub(super) fn link(&self, uri: &Uri) -> Option<HeaderValue> {
         let asked = form_urlencoded::parse(uri.query().unwrap_or("").as_bytes());
         let query = form_urlencoded::Serializer::new(String::new())

@@ -1,4 +1,4 @@
-//! `/ping/{key}`: receives the reports of jobs. They can use GET or POST.
+//! `/ping/{key}`, which receives heartbeat pings from jobs by GET or POST.
 
 use super::{Api, Problem};
 use crate::limits::{JOB_LOG_BYTES, JOB_LOG_READ_BYTES};
@@ -14,7 +14,7 @@ use hyperverge_control_store::heartbeats::{self, JobReport};
 use hyperverge_control_store::job_spool::{JobSpool, SpooledReport};
 
 const ACCEPTED: &str = "OK\n";
-/// The rule for the end of the path.
+/// The error message for an unrecognised final path segment.
 const ENDINGS: &str = "must be start, fail, log or an exit code";
 
 pub(super) fn router() -> Router<Api> {
@@ -45,7 +45,7 @@ async fn reported(
 
 type Answer = Result<&'static str, Problem>;
 
-/// Stores the report, and evaluates the job at once unless the report must wait on the disk.
+/// Stores a ping and evaluates the monitor immediately, unless the ping has to be spooled to disk.
 async fn take(
     State(api): State<Api>,
     key: &str,
@@ -53,12 +53,14 @@ async fn take(
     body: Body,
 ) -> Answer {
     let log = end_of(body).await;
-    // An unknown key must not make other writers wait.
+
+    // Look up the key in a read transaction, so that unknown keys never block writers.
     let mut read = api.shared.store.read().await?;
     let found = heartbeats::by_key(&mut read, key).await?;
     let job @ (organisation_id, monitor_id) = found.ok_or_else(|| Problem::not_found("job"))?;
     let (at, log) = (read.now().await?, redact_log(&log, key));
     drop(read);
+
     let report = JobReport { id: clock::new_id(), at, kind, exit_code, log };
     let spooled = |report| SpooledReport { organisation_id, monitor_id, report };
     let mut tx = match api.shared.store.job_spool() {
@@ -71,10 +73,12 @@ async fn take(
             tx = api.shared.store.begin() => tx?,
         },
     };
+
     let wait = api.shared.settings().correlator.group_wait_ms();
     let summary = add_report(&mut tx, job, &report, wait).await?;
     let summary = summary.ok_or_else(|| Problem::not_found("job"))?;
     tx.commit().await?;
+
     summary.count(&api.shared.metrics);
     if summary.intents > 0 {
         api.shared.wake.correlator.notify_one();
@@ -82,7 +86,7 @@ async fn take(
     Ok(ACCEPTED)
 }
 
-/// Leaves the report to the task `job_reports`.
+/// Spools the ping for the `job_reports` task to process later.
 async fn defer(api: &Api, spool: &JobSpool, report: SpooledReport) -> Answer {
     if !spool.add(report).await? {
         return Err(Problem::unavailable("too many reports wait for the database; try again"));
@@ -91,8 +95,8 @@ async fn defer(api: &Api, spool: &JobSpool, report: SpooledReport) -> Answer {
     Ok(ACCEPTED)
 }
 
-/// The last bytes of the log, which usually have the error. A log that is too long is cut, and the
-/// report still counts.
+/// Returns the end of the job's log, which usually contains the error. An oversized log is
+/// truncated rather than failing the ping.
 async fn end_of(mut body: Body) -> String {
     let (mut kept, mut read) = (Vec::new(), 0);
     while let Some(Ok(frame)) = body.frame().await {
@@ -104,7 +108,9 @@ async fn end_of(mut body: Body) -> String {
             break;
         }
     }
+
     let text = String::from_utf8_lossy(&kept);
-    // The first character may be incomplete, and the database refuses NUL.
+    // Drop any partial character left by truncation, and replace NUL bytes, which the database
+    // rejects.
     text.trim_start_matches(char::REPLACEMENT_CHARACTER).replace('\0', " ")
 }

@@ -1,6 +1,6 @@
-//! `ETag` and `If-Match`, so that a change cannot overwrite another one by mistake.
+//! Optimistic concurrency control with `ETag` and `If-Match`.
 //!
-//! The tag is the revision of the row. Without `If-Match`, the last change wins.
+//! The tag is the row's revision. Without `If-Match`, the last write wins.
 
 use super::{Api, Problem};
 use axum::extract::FromRequestParts;
@@ -9,12 +9,12 @@ use http::header::IF_MATCH;
 use http::request::Parts;
 use sha2::{Digest, Sha256};
 
-/// The tags in `If-Match`. `None` without the header.
+/// The tags in the `If-Match` header, or `None` if it is absent.
 #[derive(Debug, Clone)]
 pub struct IfMatch(Option<Vec<String>>);
 
 impl IfMatch {
-    /// Returns 412 if the header does not name `revision`.
+    /// Fails with HTTP 412 if the header is present and does not match `revision`.
     pub fn require(&self, revision: i64) -> Result<(), Problem> {
         let Some(tags) = &self.0 else { return Ok(()) };
         let named: Vec<i64> = tags.iter().filter_map(|tag| revision_of(tag)).collect();
@@ -40,36 +40,37 @@ impl FromRequestParts<Api> for IfMatch {
     }
 }
 
-/// The tags of a list, without quotes. It ignores `W/`, which compression adds.
+/// Splits a list of entity tags, removing the quotes and the `W/` prefix that compression adds.
 fn tags(list: &str) -> impl Iterator<Item = &str> {
     list.split(',').map(|tag| tag.trim().trim_start_matches("W/").trim_matches('"'))
 }
 
-/// Whether a line of `If-None-Match` names `tag`.
+/// Returns `true` if any of the `If-None-Match` values matches `tag`.
 pub(super) fn names_any(lines: &[HeaderValue], tag: &HeaderValue) -> bool {
     let present = tag.to_str().ok().and_then(|tag| tags(tag).next());
     let mut named = lines.iter().filter_map(|line| line.to_str().ok()).flat_map(tags);
     named.any(|tag| tag == "*" || Some(tag) == present)
 }
 
-/// The revision in a tag of [`etag`] or [`etag_in_state`].
+/// Extracts the revision from a tag created by [`etag`] or [`etag_with_state`].
 fn revision_of(tag: &str) -> Option<i64> {
     tag.split('-').next()?.parse().ok()
 }
 
-/// The tag of `revision`.
+/// Returns the `ETag` for `revision`.
 pub fn etag(revision: i64) -> HeaderValue {
     HeaderValue::from_str(&format!("\"{revision}\""))
         .unwrap_or_else(|_| HeaderValue::from_static("\"\""))
 }
 
-/// The tag of `revision` and a state that can change without a new revision. `If-Match` compares
-/// only the revision.
+/// Returns an `ETag` that also covers `state`, which can change without a new revision. `If-Match`
+/// compares only the revision.
 pub fn etag_in_state(revision: i64, state: &str) -> HeaderValue {
     HeaderValue::from_str(&format!("\"{revision}-{state}\"")).unwrap_or_else(|_| etag(revision))
 }
 
-/// `tag` for a resource with a source, which changes without a new revision.
+/// Appends a hash of the resource's source to `tag`, because the source can change without a new
+/// revision.
 pub fn with_source(tag: HeaderValue, source: Option<&String>) -> HeaderValue {
     let longer = source.zip(tag.to_str().ok()).and_then(|(source, tag)| {
         let source = digest(std::slice::from_ref(source));
@@ -78,7 +79,7 @@ pub fn with_source(tag: HeaderValue, source: Option<&String>) -> HeaderValue {
     longer.unwrap_or(tag)
 }
 
-/// A short text for a tag that stands for these names.
+/// Returns a short hash of `names` for use in an `ETag`.
 pub fn digest(names: &[String]) -> String {
     hex::encode(&Sha256::digest(names.join(","))[..8])
 }

@@ -1,26 +1,26 @@
-//! Converts errors to HTTP answers (RFC 9457).
+//! Converts errors to HTTP problem details responses (RFC 9457).
 //!
-//! Handlers return a [`Problem`]. The log gets its internal cause with the id of the request, and
-//! the client never sees it. `exchange` writes the body, because it knows the id of the request.
-//! Until then, the extensions of the response hold the problem.
+//! Handlers return a [`Problem`]. Its internal cause is logged with the request ID and never sent
+//! to the client. The problem is carried in the response's extensions until the `exchange`
+//! middleware, which knows the request ID, writes the body.
 //!
-//! | status | type (after `urn:hyperverge:problem:`) | the client should |
+//! | Status | Type (after `urn:hyperverge:problem:`) | What the client should do |
 //! |---|---|---|
-//! | 400 | `malformed` | send what the documentation shows |
-//! | 401 | `unauthenticated` | sign in, or refresh the access token |
-//! | 403 | `forbidden` | use an account with the role that `detail` names |
-//! | 404 | `not-found` | check the path and the id; resources of other organisations are not found |
-//! | 405 | `method-not-allowed` | use a method from `Allow` |
-//! | 408 | `timed-out` | send the body faster, or a smaller one |
-//! | 409 | `conflict` | read the present state and decide |
-//! | 410 | `gone` | send the request without the value that is too old |
-//! | 412 | `precondition-failed` | read the resource again, change it, and send the new `ETag` |
-//! | 413 | `too-large` | send a smaller body |
-//! | 415 | `unsupported-media-type` | send JSON with `Content-Type: application/json` |
-//! | 422 | `invalid` | correct the fields in `errors` |
-//! | 429 | `too-many-requests` | wait `Retry-After` seconds |
-//! | 500 | `internal` | report it with the `instance` |
-//! | 503 | `unavailable` | try again after `Retry-After` seconds |
+//! | 400 | `malformed` | Follow the documented request format |
+//! | 401 | `unauthenticated` | Sign in, or refresh the access token |
+//! | 403 | `forbidden` | Use an account with the role given in `detail` |
+//! | 404 | `not-found` | Check the path and ID (other organisations' resources also return 404) |
+//! | 405 | `method-not-allowed` | Use a method listed in `Allow` |
+//! | 408 | `timed-out` | Send the body faster, or send a smaller body |
+//! | 409 | `conflict` | Fetch the current state before deciding how to proceed |
+//! | 410 | `gone` | Retry without the expired value |
+//! | 412 | `precondition-failed` | Refetch, reapply the change and send the new `ETag` |
+//! | 413 | `too-large` | Send a smaller body |
+//! | 415 | `unsupported-media-type` | Send JSON with `Content-Type: application/json` |
+//! | 422 | `invalid` | Correct the fields listed in `errors` |
+//! | 429 | `too-many-requests` | Wait `Retry-After` seconds |
+//! | 500 | `internal` | Report the error, quoting `instance` |
+//! | 503 | `unavailable` | Retry after `Retry-After` seconds |
 
 use crate::limits::{ERROR_NAME_CHARS, ERRORS_LISTED};
 use axum::response::{IntoResponse, Response};
@@ -32,7 +32,7 @@ use hyperverge_protocol::problem::FieldProblem;
 use std::sync::Arc;
 use std::time::Duration;
 
-/// An error, and the answer to the client.
+/// An API error that can be converted into an HTTP response.
 #[derive(Debug, Clone)]
 pub struct Problem {
     status: StatusCode,
@@ -47,12 +47,13 @@ impl Problem {
         Self { status, detail: detail.into(), errors: Vec::new(), retry_after: None, source: None }
     }
 
-    /// 400: a request that cannot be read.
+    /// Creates a 400 error for a request that cannot be parsed.
     pub fn malformed(detail: impl Into<String>) -> Self {
         Self::new(StatusCode::BAD_REQUEST, detail)
     }
 
-    /// 422: fields that break rules. It lists the first ones, and counts all.
+    /// Creates a 422 error from validation errors. The list is capped, but the detail message
+    /// counts them all.
     pub fn invalid(all: Vec<FieldProblem>) -> Self {
         let short = |one: &FieldProblem| FieldProblem {
             field: shortened(&one.field),
@@ -67,77 +68,77 @@ impl Problem {
         Self { errors, ..Self::new(StatusCode::UNPROCESSABLE_ENTITY, detail) }
     }
 
-    /// 422: one field that breaks a rule.
+    /// Creates a 422 error for a single invalid field.
     pub fn field(field: impl AsRef<str>, rule: impl Into<String>) -> Self {
         Self::invalid(vec![FieldProblem::new(field, rule)])
     }
 
-    /// 401.
+    /// Creates a 401 Unauthorized error.
     pub fn unauthenticated(detail: impl Into<String>) -> Self {
         Self::new(StatusCode::UNAUTHORIZED, detail)
     }
 
-    /// 401 with the field that the client must add or correct.
+    /// Creates a 401 error that identifies a missing or incorrect field.
     pub fn unauthenticated_field(field: &str, rule: &str) -> Self {
         Self { status: StatusCode::UNAUTHORIZED, ..Self::field(field, rule) }
     }
 
-    /// 403.
+    /// Creates a 403 Forbidden error.
     pub fn forbidden(detail: impl Into<String>) -> Self {
         Self::new(StatusCode::FORBIDDEN, detail)
     }
 
-    /// 403 with the field that needs another role.
+    /// Creates a 403 error for a field that requires a different role.
     pub fn forbidden_field(problem: FieldProblem) -> Self {
         Self { status: StatusCode::FORBIDDEN, ..Self::invalid(vec![problem]) }
     }
 
-    /// 404: the caller's organisation has no such `thing`.
+    /// Creates a 404 error for a `resource` that does not exist in the caller's organisation.
     pub fn not_found(thing: &str) -> Self {
         Self::new(StatusCode::NOT_FOUND, format!("there is no such {thing}"))
     }
 
-    /// 408: the client took too long to send its request.
+    /// Creates a 408 error for a request that the client was too slow to send.
     pub fn timed_out(detail: impl Into<String>) -> Self {
         Self::new(StatusCode::REQUEST_TIMEOUT, detail)
     }
 
-    /// 409.
+    /// Creates a 409 Conflict error.
     pub fn conflict(detail: impl Into<String>) -> Self {
         Self::new(StatusCode::CONFLICT, detail)
     }
 
-    /// 409 with the field whose value is taken.
+    /// Creates a 409 error for a field whose value is already in use.
     pub fn taken(field: &str, rule: impl Into<String>) -> Self {
         Self { status: StatusCode::CONFLICT, ..Self::field(field, rule) }
     }
 
-    /// 410.
+    /// Creates a 410 Gone error.
     pub fn gone(detail: impl Into<String>) -> Self {
         Self::new(StatusCode::GONE, detail)
     }
 
-    /// 412.
+    /// Creates a 412 Precondition Failed error.
     pub fn precondition_failed(detail: impl Into<String>) -> Self {
         Self::new(StatusCode::PRECONDITION_FAILED, detail)
     }
 
-    /// 413.
+    /// Creates a 413 Payload Too Large error.
     pub fn too_large(detail: impl Into<String>) -> Self {
         Self::new(StatusCode::PAYLOAD_TOO_LARGE, detail)
     }
 
-    /// 415.
+    /// Creates a 415 Unsupported Media Type error.
     pub fn unsupported_media_type(detail: impl Into<String>) -> Self {
         Self::new(StatusCode::UNSUPPORTED_MEDIA_TYPE, detail)
     }
 
-    /// 429 after too many attempts.
+    /// Creates a 429 error for a client that has made too many attempts.
     pub fn too_many_requests(wait: Duration) -> Self {
         Self::limited("too many attempts", wait)
     }
 
-    /// 429 for another cause.
+    /// Creates a 429 error with a custom cause.
     pub(super) fn limited(cause: &str, wait: Duration) -> Self {
         let detail = match whole_seconds(wait) {
             1 => format!("{cause}; try again in 1 second"),
@@ -146,20 +147,20 @@ impl Problem {
         Self { retry_after: Some(wait), ..Self::new(StatusCode::TOO_MANY_REQUESTS, detail) }
     }
 
-    /// 503: a retry may succeed.
+    /// Creates a 503 error for a temporary failure that the client can retry.
     pub fn unavailable(detail: impl Into<String>) -> Self {
         let retry_after = Some(Duration::from_secs(1));
         Self { retry_after, ..Self::new(StatusCode::SERVICE_UNAVAILABLE, detail) }
     }
 
-    /// 500: the log gets `source`, and the client does not.
+    /// Creates a 500 error. `source` is logged, but not sent to the client.
     pub fn internal(source: impl std::error::Error + Send + Sync + 'static) -> Self {
         let detail = "an internal error; the server's log has the details under this instance";
         let source: Arc<dyn std::error::Error + Send + Sync> = Arc::new(source);
         Self { source: Some(source), ..Self::new(StatusCode::INTERNAL_SERVER_ERROR, detail) }
     }
 
-    /// The problem for a status without a body, which comes from the router or a layer.
+    /// Creates a problem for a bare error status returned by the router or middleware.
     pub(super) fn from_status(status: StatusCode) -> Self {
         let detail = match status {
             StatusCode::NOT_FOUND => "there is nothing at this path",
@@ -175,8 +176,8 @@ impl Problem {
         Self::new(status, detail)
     }
 
-    /// The wrong fields with their rules. An error that concerns no field has an empty one. `Err`
-    /// for server errors.
+    /// Converts a client error into field errors, using an empty field name if it is not about a
+    /// specific field. Server errors are returned unchanged as `Err`.
     pub fn into_errors(self) -> Result<Vec<FieldProblem>, Self> {
         match self.status.is_client_error() {
             true if self.errors.is_empty() => Ok(vec![FieldProblem::new("", self.detail)]),
@@ -185,7 +186,7 @@ impl Problem {
         }
     }
 
-    /// The internal error with its causes, for the log.
+    /// Formats the internal error and its sources for logging.
     pub(super) fn causes(&self) -> Option<String> {
         let mut next: Option<&dyn std::error::Error> = Some(self.source.as_deref()?);
         let mut causes = Vec::new();
@@ -196,7 +197,7 @@ impl Problem {
         Some(causes.join(": "))
     }
 
-    /// The answer's body.
+    /// Builds the response body. `instance` is the request ID.
     pub(super) fn body(&self, instance: &str) -> ProblemBody {
         let (kind, title) = describe(self.status);
         ProblemBody {
@@ -210,12 +211,12 @@ impl Problem {
     }
 }
 
-/// The start of a name, as much as an error repeats.
+/// Truncates a name to the length that may be quoted in an error.
 pub(super) fn shortened(name: &str) -> String {
     name.chars().take(ERROR_NAME_CHARS).collect()
 }
 
-/// The seconds for `Retry-After`, rounded up, and at least 1.
+/// Returns the `Retry-After` value in seconds, rounded up and at least 1.
 fn whole_seconds(wait: Duration) -> u128 {
     wait.as_millis().div_ceil(1_000).max(1)
 }
@@ -253,6 +254,7 @@ impl IntoResponse for Problem {
         if self.status == StatusCode::UNAUTHORIZED {
             headers.insert(WWW_AUTHENTICATE, HeaderValue::from_static("Bearer"));
         }
+
         response.extensions_mut().insert(self);
         response
     }

@@ -1,7 +1,7 @@
-//! Handlers of simple resources: rows that people create, read and change one by one.
+//! Generic CRUD handlers for simple resources, which are stored as one row each.
 //!
-//! A resource implements [`View`] for its answer. Its endpoints parse the request, and call the
-//! function with the same name here.
+//! A resource implements [`CrudResource`] for its response type. Its endpoints parse the request
+//! and then delegate to the corresponding function in this module.
 
 use super::create::{Begun, Create, CreateRequest};
 use super::page::{Page, PageQuery, Paged};
@@ -24,7 +24,7 @@ use hyperverge_protocol::problem::FieldProblem;
 use serde::Serialize;
 use std::collections::BTreeMap;
 
-/// The transaction, the caller and the time of a request.
+/// The transaction, caller and current time of a request.
 pub(super) struct Context<'a> {
     pub tx: &'a mut Tx,
     pub caller: Caller,
@@ -32,7 +32,8 @@ pub(super) struct Context<'a> {
 }
 
 impl Context<'_> {
-    /// The sources of these rows. `kind` is their kind in files.
+    /// Returns the source that manages each row, keyed by row ID. `kind` is the resource kind as
+    /// written in configuration files.
     pub(super) async fn owners<R: Record>(
         &mut self,
         kind: &str,
@@ -43,46 +44,47 @@ impl Context<'_> {
     }
 }
 
-/// A simple resource as answers show it, with its rules.
+/// Defines how a simple resource is stored, validated and returned. Implemented by the resource's
+/// response type.
 pub(super) trait View: Auditable + Serialize + Send + Sync + Sized {
     type Row: Record;
-    /// The body of a request that creates one.
+    /// The body of a create request.
     type New: Send;
-    /// The body of a request that changes one.
+    /// The body of an update request.
     type Change: Send;
 
     const TABLE: &'static Table<Self::Row>;
-    /// Its name in errors.
+    /// The resource's name in error messages.
     const NAME: &'static str;
-    /// The most that an organisation may have, and the plural for errors.
+    /// The maximum number per organisation, and the plural name to use in the error message.
     const LIMIT: (i64, &'static str);
 
-    /// Converts a request to a new row.
+    /// Builds a new row from a create request.
     fn create(
         at: &mut Context<'_>,
         new: Self::New,
     ) -> impl Future<Output = Result<Self::Row, Problem>> + Send;
 
-    /// Changes the row. Returns errors for fields that cannot change.
+    /// Applies an update to `row`. Returns errors for any attempts to modify immutable fields.
     fn change(
         row: &mut Self::Row,
         change: Self::Change,
         now: Timestamp,
     ) -> Result<Vec<FieldProblem>, Problem>;
 
-    /// Returns every rule that a new or changed row breaks.
+    /// Validates a new or updated row, and returns all errors.
     fn check(
         at: &mut Context<'_>,
         row: &Self::Row,
     ) -> impl Future<Output = Result<Vec<FieldProblem>, StoreError>> + Send;
 
-    /// Converts rows to answers, in the same order.
+    /// Converts rows to responses, preserving their order.
     fn show(
         at: &mut Context<'_>,
         rows: Vec<Self::Row>,
     ) -> impl Future<Output = Result<Vec<Self>, StoreError>> + Send;
 
-    /// Changes what refers to a new or changed row, in the same transaction.
+    /// Updates anything that depends on a new or updated row, in the same transaction.
     fn follow(
         _at: &mut Context<'_>,
         _before: Option<&Self::Row>,
@@ -91,17 +93,18 @@ pub(super) trait View: Auditable + Serialize + Send + Sync + Sized {
         async { Ok(()) }
     }
 
-    /// Wakes the tasks that a committed change concerns.
+    /// Wakes the background tasks affected by a committed change.
     fn committed(api: &Api) {
         api.shared.wake.correlator.notify_one();
     }
 
-    /// The filter of [`Table::count`].
+    /// Returns the filter passed to [`Table::count`] when enforcing the per-organisation limit.
     fn counted(_now: Timestamp) -> Vec<Value> {
         Vec::new()
     }
 
-    /// The tag of this answer. It begins with the revision, and differs if anything differs.
+    /// Returns the response's `ETag`. It must start with the revision, and change whenever the
+    /// response does.
     fn etag(&self) -> HeaderValue;
 }
 
@@ -117,7 +120,8 @@ pub(super) async fn get<V: View>(
     Ok(([(ETAG, view.etag())], Json(view)).into_response())
 }
 
-/// Returns a page. `filter` gets the present time, and returns the filter for [`Table::list`].
+/// Returns one page of resources. `filter` receives the current time and returns the filter for
+/// [`Table::list`].
 pub(super) async fn list<V: View>(
     api: &Api,
     caller: Caller,
@@ -144,6 +148,7 @@ pub(super) async fn create<V: View>(
         Begun::Fresh(create) => create,
         Begun::Replayed(response) => return Ok(response),
     };
+
     let now = create.now;
     let view: V = add(&mut Context { tx: &mut create.tx, caller, now }, new).await?;
     let response = create.finish(api, &view).await?;
@@ -151,7 +156,7 @@ pub(super) async fn create<V: View>(
     Ok(response)
 }
 
-/// Applies a resource of a file: creates a row, or changes the `present` one.
+/// Applies a resource from a configuration file, updating the `existing` row or creating a new one.
 pub(super) async fn put<V: View>(
     (tx, caller): (&mut Tx, Caller),
     name: String,
@@ -170,27 +175,30 @@ pub(super) async fn put<V: View>(
         let id = view.audit_fields()["id"].as_str().and_then(|id| id.parse().ok());
         return Ok(Put { id, name, is_new: true, changes: changes.into() });
     };
+
     let id = present.id();
     let (_, changes) = revise::<V>(&mut at, present, body.1(id)?).await?;
     Ok(Put { id: Some(id.as_uuid()), name, is_new: false, changes })
 }
 
-/// Stores a new row.
+/// Validates and inserts a new row.
 pub(super) async fn add<V: View>(at: &mut Context<'_>, new: Draft<V::New>) -> Result<V, Problem> {
     let organisation = at.caller.organisation;
     let row = V::create(at, new.value).await?;
     require::<V>(at, &row, new.problems).await?;
+
     let (limit, counted) = V::LIMIT;
     if V::TABLE.count(at.tx, organisation, V::counted(at.now)).await? >= limit {
         let detail = format!("an organisation may have at most {limit} {counted}");
         return Err(Problem::conflict(detail));
     }
+
     V::TABLE.insert(at.tx, organisation, &row).await.map_err(name_taken::<V>)?;
     V::follow(at, None, &row).await?;
     show(at, Some(row)).await
 }
 
-/// Changes a row. If nothing changes, the revision stays.
+/// Handles an update request. The revision is not incremented if nothing changes.
 pub(super) async fn change<V: View>(
     api: &Api,
     caller: Caller,
@@ -201,17 +209,19 @@ pub(super) async fn change<V: View>(
     let mut tx = api.shared.store.begin().await?;
     let before = lock::<V>(&mut tx, caller, id, preconditions).await?;
     seen.require(before.revision())?;
+
     let now = tx.now().await?;
     let mut at = Context { tx: &mut tx, caller, now };
     let (row, _) = revise::<V>(&mut at, before, change).await?;
     let tag = etag(row.revision());
     let view: V = show(&mut at, Some(row)).await?;
+
     tx.commit().await?;
     V::committed(api);
     Ok(([(ETAG, tag)], Json(view)).into_response())
 }
 
-/// Changes a locked row. Returns the new row and the changed fields.
+/// Validates and applies an update to a locked row. Returns the updated row and the changed fields.
 pub(super) async fn revise<V: View>(
     at: &mut Context<'_>,
     before: V::Row,
@@ -223,11 +233,13 @@ pub(super) async fn revise<V: View>(
     if row == before && problems.is_empty() {
         return Ok((row, Changes::new()));
     }
+
     require::<V>(at, &row, problems).await?;
     save::<V>(at, before, row).await
 }
 
-/// Stores the next revision of a locked row without checking it, and writes the audit log.
+/// Stores a new revision of a locked row without validating it, and records the change in the audit
+/// log.
 pub(super) async fn save<V: View>(
     at: &mut Context<'_>,
     before: V::Row,
@@ -237,6 +249,7 @@ pub(super) async fn save<V: View>(
     let caller = at.caller;
     V::TABLE.update(at.tx, caller.organisation, &row).await.map_err(name_taken::<V>)?;
     V::follow(at, Some(&before), &row).await?;
+
     let old: V = show(at, Some(before)).await?;
     let new: V = show(at, Some(row.clone())).await?;
     let changes = Diff::between(&old, &new);
@@ -244,7 +257,8 @@ pub(super) async fn save<V: View>(
     Ok((row, changes.into()))
 }
 
-/// Locks the row until the commit. Returns 412 if the client names another revision.
+/// Locks the row until the transaction ends. Fails with HTTP 412 if `If-Match` does not match its
+/// revision.
 pub(super) async fn lock<V: View>(
     tx: &mut Tx,
     caller: Caller,
@@ -257,7 +271,7 @@ pub(super) async fn lock<V: View>(
     Ok(row)
 }
 
-/// Writes a change of `view` to the audit log.
+/// Records an action on `view` in the audit log.
 pub(super) async fn record(
     tx: &mut Tx,
     caller: &Caller,
@@ -276,7 +290,7 @@ pub(super) async fn record(
         .await
 }
 
-/// Writes the deletion of a locked row to the audit log.
+/// Records the deletion of a locked row in the audit log.
 pub(super) async fn record_end<V: View>(
     tx: &mut Tx,
     caller: Caller,
@@ -292,7 +306,7 @@ async fn show<V: View>(at: &mut Context<'_>, row: Option<V::Row>) -> Result<V, P
     views.into_iter().next().ok_or_else(|| Problem::not_found(V::NAME))
 }
 
-/// Returns an error if the request or the row breaks a rule.
+/// Fails if `problems` is not empty or the row is invalid.
 async fn require<V: View>(
     at: &mut Context<'_>,
     row: &V::Row,

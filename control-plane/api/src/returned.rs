@@ -1,5 +1,6 @@
-//! Requests that repeat an answer. A client can read a resource, change it, and send it back with the
-//! fields that only the server sets.
+//! Support for read-modify-write requests.
+//!
+//! A client can fetch a resource, modify it and send it back without removing the read-only fields.
 
 use super::Problem;
 use super::input::{JsonBody, refused};
@@ -10,14 +11,14 @@ use hyperverge_protocol::problem::FieldProblem;
 use serde::de::DeserializeOwned;
 use uuid::Uuid;
 
-/// A kind of resource, and the fields that its requests may repeat.
+/// Describes how requests for one kind of resource are preprocessed.
 #[derive(Debug, Clone, Copy)]
 pub struct Resource {
-    /// The schemas of its requests.
+    /// The names of the OpenAPI request schemas that this applies to.
     pub(super) requests: &'static [&'static str],
-    /// Read-only fields besides `id` and `revision`. Requests may have them, and they are ignored.
+    /// Read-only fields other than `id` and `revision`. They are accepted in requests but ignored.
     pub(super) fields: &'static [&'static str],
-    /// Moves values to the fields that store them, for values that can be written in another one.
+    /// Moves values that were given in an alternative field to their canonical field.
     pub(super) sort: fn(&mut Document),
 }
 
@@ -99,12 +100,12 @@ pub(super) const ALL: [Resource; 9] = [
     STATUS_POST,
 ];
 
-/// The `revision` in the body of a request.
+/// The `revision` that the client included in the request body, if any.
 #[derive(Debug, Clone, Copy)]
 pub struct ClientRevision(Option<i64>);
 
 impl ClientRevision {
-    /// Returns 412 if the client has read another revision.
+    /// Fails with HTTP 412 if the client's revision is not `revision`.
     pub fn require(self, revision: i64) -> Result<(), Problem> {
         match self.0 {
             Some(seen) if seen != revision => {
@@ -116,12 +117,12 @@ impl ClientRevision {
 }
 
 impl JsonBody {
-    /// Parses a new resource, which may be a copy of another one.
+    /// Parses a create request, whose body may have been copied from an existing resource.
     pub fn copied<T: DeserializeOwned>(&self, resource: &Resource) -> Result<Draft<T>, Problem> {
         Ok(self.copied_from(resource)?.1)
     }
 
-    /// The same, and returns the id of the other one.
+    /// Like `parse_create`, but also returns the ID of the resource that the body was copied from.
     pub fn copied_from<T: DeserializeOwned>(
         &self,
         resource: &Resource,
@@ -133,7 +134,7 @@ impl JsonBody {
         Ok((id, read(document, resource, problems)?))
     }
 
-    /// Parses a change of the resource `id`.
+    /// Parses an update request for the resource `id`.
     pub fn returned<T: DeserializeOwned>(
         &self,
         resource: &Resource,
@@ -150,7 +151,7 @@ impl JsonBody {
     }
 }
 
-/// Parses the rest of a document, and adds its errors to `problems`.
+/// Parses a document, ignoring its read-only fields. The draft's errors are appended to `problems`.
 fn read<T: DeserializeOwned>(
     mut document: Document,
     resource: &Resource,
@@ -160,12 +161,13 @@ fn read<T: DeserializeOwned>(
         document.take(field);
     }
     (resource.sort)(&mut document);
+
     let mut draft: Draft<T> = document.draft().map_err(refused)?;
     problems.append(&mut draft.problems);
     Ok(Draft { problems, ..draft })
 }
 
-/// Removes a field from the document, and parses it.
+/// Removes `field` from the document and parses it, appending any errors to `problems`.
 fn repeated<T: DeserializeOwned>(
     document: &mut Document,
     field: &str,

@@ -1,22 +1,26 @@
-//! Estimates the memory of a JSON document before it is parsed.
+//! Estimates the memory needed to process a JSON document, before parsing it.
 //!
-//! Its size says little: parsed, `{"":{"":…}}` takes over 100 times as much memory as its text.
+//! Input length is a poor estimate: once parsed, `{"":{"":…}}` uses over 100 times as much memory
+//! as its source text.
 
 use crate::limits::{JSON_COPIES, JSON_NAME_BYTES, JSON_VALUE_MEMORY, JSON_VALUES};
 use serde::de::{DeserializeSeed, Deserializer, Error, MapAccess, SeqAccess, Visitor};
 use std::fmt;
 
-/// The start of a text in UTF-8 that some editors write.
+/// The UTF-8 byte order mark, which some editors write at the start of a file.
 pub(super) const BYTE_ORDER_MARK: &[u8] = b"\xef\xbb\xbf";
-/// serde_json parses the text of a field with this name as JSON, with any number of values.
+/// A special key whose string value `serde_json` parses as nested JSON, which could bypass the
+/// value limit.
 const EMBEDDED_JSON: &str = "$serde_json::private::RawValue";
 
-/// The bytes that work on this document can take. `Err` is the rule that it breaks.
+/// Estimates the peak memory, in bytes, needed to process `json`. Returns an error message if the
+/// document exceeds a limit.
 pub(super) fn of(json: &[u8]) -> Result<usize, String> {
     let mut count = Count::default();
     let json = json.strip_prefix(BYTE_ORDER_MARK).unwrap_or(json);
-    // The parser reports other errors. It stops at the same place.
+    // Ignore syntax errors here. The real parser stops at the same position and reports them.
     (&mut count).deserialize(&mut serde_json::Deserializer::from_slice(json)).ok();
+
     if count.values > JSON_VALUES {
         return Err(format!("must have at most {JSON_VALUES} JSON values"));
     }
@@ -26,7 +30,7 @@ pub(super) fn of(json: &[u8]) -> Result<usize, String> {
     Ok(count.values * JSON_VALUE_MEMORY + json.len() * JSON_COPIES)
 }
 
-/// Counts values, and stops above the limit.
+/// A visitor that counts JSON values, stopping as soon as the limit is exceeded.
 #[derive(Default)]
 struct Count {
     values: usize,

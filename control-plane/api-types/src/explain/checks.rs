@@ -1,4 +1,4 @@
-//! The states of regions and the checks in an explanation.
+//! Region states and checks, as shown in explanations.
 
 use crate::{Timestamp, Word};
 use hyperverge_control_core::correlation::{RegionState as RegionHealth, Scope, Verdict};
@@ -6,28 +6,27 @@ use hyperverge_protocol::outcome::Outcome;
 use serde::{Deserialize, Serialize};
 use uuid::Uuid;
 
-/// The state of the regions, and the verdict that follows from it.
+/// The state of each region and the resulting verdict.
 #[derive(Debug, Clone, Serialize, Deserialize)]
 #[cfg_attr(feature = "openapi", derive(utoipa::ToSchema))]
 pub struct VoteCount {
     #[cfg_attr(feature = "openapi", schema(value_type = Verdict))]
     pub verdict: Word<Verdict>,
-    /// `local`, `regional` or `global`. Null if no region fails.
+    /// `local`, `regional` or `global`. Null if no region is failing.
     #[cfg_attr(feature = "openapi", schema(value_type = Option<Scope>))]
     pub scope: Option<Word<Scope>>,
-    /// When the region that decided the verdict got its state. Null if that was before the stored
-    /// results.
+    /// When the deciding region entered its state. Null if that predates the stored results.
     pub since: Option<Timestamp>,
     /// The number of regions, including those without data.
     pub seats: u32,
-    /// The quorum: how many regions must be down, so that the monitor is down.
+    /// The quorum, which is the number of regions that must be down for the monitor to be down.
     pub needed: u32,
     pub down: u32,
     pub degraded: u32,
     pub up: u32,
     /// The number of regions without data.
     pub silent: u32,
-    /// The same in words.
+    /// A human-readable explanation of how the counts lead to the verdict.
     pub arithmetic: String,
     pub votes: Vec<Vote>,
 }
@@ -43,13 +42,14 @@ pub struct Vote {
     pub since: Option<Timestamp>,
     pub reason: Option<String>,
     pub message: Option<String>,
-    /// Whether the region has data. Regions without data count for the quorum too.
+    /// Whether the region has data. Regions without data are still included when calculating the
+    /// quorum.
     pub cast: bool,
-    /// What the region sees, or why it has no data.
+    /// A description of what the region observed, or of why it has no data.
     pub why: String,
 }
 
-/// A check.
+/// A check result cited in an explanation.
 #[derive(Debug, Clone, Serialize, Deserialize)]
 #[cfg_attr(feature = "openapi", derive(utoipa::ToSchema))]
 pub struct ExplainedCheck {
@@ -57,12 +57,12 @@ pub struct ExplainedCheck {
     pub agent_id: String,
     pub revision: i64,
     pub slot: i64,
-    /// Above 0 for a confirmation check.
+    /// Greater than 0 for a confirmation check.
     pub burst_index: i64,
     pub due_at: Timestamp,
     pub started_at: Timestamp,
     pub ended_at: Timestamp,
-    /// When the result was stored. Results that arrive too late change no decision.
+    /// When the result was stored. Results that arrive too late do not affect alerting decisions.
     pub received_at: Timestamp,
     #[cfg_attr(feature = "openapi", schema(value_type = Outcome))]
     pub outcome: Word<Outcome>,
@@ -70,50 +70,51 @@ pub struct ExplainedCheck {
     pub message: Option<String>,
 }
 
-/// A round of confirmation checks. Every region checked at once.
+/// A round of confirmation checks, run in all regions simultaneously.
 #[derive(Debug, Clone, Serialize, Deserialize)]
 #[cfg_attr(feature = "openapi", derive(utoipa::ToSchema), schema(as = ExplainedBurst))]
 pub struct ConfirmationRound {
     pub id: Uuid,
-    /// The region whose failure started it. For a recheck, one of the regions.
+    /// The region whose failure triggered the round. For a recheck, any one of the regions.
     pub region: String,
-    /// No new failure started it: the monitor was down, or its failures were scattered.
+    /// Whether the round rechecked an ongoing outage or intermittent failures, rather than
+    /// confirming a new failure.
     #[serde(default)]
     pub is_recheck: bool,
     pub asked_at: Timestamp,
     pub expires_at: Timestamp,
     pub settled_at: Option<Timestamp>,
-    /// `answered`, `expired` or `ended`. Null until all answers have arrived.
+    /// `answered`, `expired` or `ended`. Null while results are outstanding.
     pub outcome: Option<String>,
-    /// The number of failures in a row after which a region stops.
+    /// The number of consecutive failures after which a region stops checking.
     pub failures: u32,
     pub orders: Vec<RegionConfirmation>,
 }
 
-/// The confirmation checks of one region.
+/// The confirmation checks run by one region.
 #[derive(Debug, Clone, Serialize, Deserialize)]
 #[cfg_attr(feature = "openapi", derive(utoipa::ToSchema), schema(as = ExplainedOrder))]
 pub struct RegionConfirmation {
     pub region: String,
     pub agent_id: String,
-    /// When the agent got the request. Null if it did not arrive.
+    /// When the request was delivered to the agent. Null if it was not delivered.
     pub sent_at: Option<Timestamp>,
-    /// When all answers had arrived. Null if some are missing.
+    /// When the last result arrived. Null if any results are missing.
     pub answered_at: Option<Timestamp>,
     pub failures: u32,
     pub successes: u32,
 }
 
-/// A failure without confirmation checks.
+/// A failure for which no confirmation checks were requested.
 #[derive(Debug, Clone, Serialize, Deserialize)]
 #[cfg_attr(feature = "openapi", derive(utoipa::ToSchema), schema(as = ExplainedNotAsked))]
 pub struct SkippedConfirmation {
     pub at: Timestamp,
     /// The region that failed.
     pub region: String,
-    /// The reason as a code: `active`, `rested`, `discredited`, `origin_cap`, `host_cap`,
+    /// A machine-readable reason: `active`, `rested`, `discredited`, `origin_cap`, `host_cap`,
     /// `organisation_cap` or `nobody_to_ask`.
     pub reason: String,
-    /// The reason in words.
+    /// A human-readable reason.
     pub why: String,
 }

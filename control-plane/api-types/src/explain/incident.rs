@@ -1,4 +1,4 @@
-//! The explanation of an incident.
+//! Incident explanations.
 
 use crate::{
     ConfirmationRound, ExplainedCheck, ExplainedDelivery, GroupCause, GroupMember, Incident,
@@ -9,28 +9,29 @@ use hyperverge_control_core::paging::GroupState;
 use serde::{Deserialize, Serialize};
 use uuid::Uuid;
 
-/// Why an incident opened, who was notified, and why it resolved.
+/// Explains why an incident opened, who was notified, and why it resolved.
 #[derive(Debug, Clone, Serialize, Deserialize)]
 #[cfg_attr(feature = "openapi", derive(utoipa::ToSchema))]
 pub struct IncidentExplanation {
-    /// The explanation in one sentence.
+    /// A one-sentence summary of the explanation.
     pub summary: String,
     pub incident: Incident,
-    /// The decisions of the timeline, in order: the first one and the newest 199.
+    /// The decisions in the incident's timeline, in order. Limited to the first decision and the
+    /// latest 199.
     pub decisions: Vec<ExplainedDecision>,
-    /// What is left out because there is too much of it, in sentences.
+    /// Describes any data omitted because of size limits.
     pub left_out: Vec<String>,
-    /// The checks of the failing regions around the beginning and the end.
+    /// Checks from the failing regions around the start and end of the incident.
     pub checks: Vec<ExplainedCheck>,
-    /// The confirmation checks, with the answer of each region.
+    /// The confirmation rounds, with each region's results.
     pub bursts: Vec<ConfirmationRound>,
-    /// Failures without confirmation checks, with the reason.
+    /// Failures for which confirmation checks were skipped, with the reason.
     pub not_asked: Vec<SkippedConfirmation>,
-    /// The planned notifications, and what happened to them.
+    /// The planned notifications and their outcomes.
     pub intents: Vec<PlannedNotification>,
-    /// The group of the incident, if it shares a cause with others.
+    /// The incident's group, if it shares a cause with other incidents.
     pub group: Option<ExplainedGroup>,
-    /// The notifications to each recipient, including those of the group that cover this incident.
+    /// Deliveries to individual recipients, including group notifications that cover this incident.
     pub deliveries: Vec<ExplainedDelivery>,
 }
 
@@ -40,64 +41,65 @@ pub struct IncidentExplanation {
 pub struct ExplainedDecision {
     pub number: i64,
     pub at: Timestamp,
-    /// The kind of the event in the timeline.
+    /// The kind of timeline event.
     pub kind: String,
     pub summary: String,
     /// The reasons for the decision.
     pub reasons: Vec<String>,
-    /// The state of the regions that led to the decision.
+    /// The region states that led to the decision.
     pub vote: Option<VoteCount>,
-    /// Set if the decision keeps the incident open because it flaps: the end of that wait.
+    /// If the decision kept the incident open because of flapping, the end of the settling period.
     #[serde(default)]
     pub flapping_until: Option<Timestamp>,
     pub replay: ExplainedReplay,
-    /// The stored input of the decision.
+    /// The stored input from which the decision was made.
     #[cfg_attr(feature = "openapi", schema(value_type = Object))]
     pub input: serde_json::Value,
 }
 
-/// Whether this version decides the same from the stored input.
+/// The result of replaying a decision's stored input with the current version.
 #[derive(Debug, Clone, Serialize, Deserialize)]
 #[cfg_attr(feature = "openapi", derive(utoipa::ToSchema))]
 pub struct ExplainedReplay {
-    /// `same`, `different`, `unknown` (this version cannot use the stored input), or `nobody` (a
-    /// person did it, or it follows from another decision).
+    /// `same`, `different`, `unknown` (this version cannot read the stored input), or `nobody` (the
+    /// event was a user action or a consequence of another decision).
     #[cfg_attr(feature = "openapi", schema(value_type = ReplayResult))]
     pub result: Word<ReplayResult>,
-    /// What differs, or why the result is not known.
+    /// The differences found, or the reason that the result is unknown.
     pub with: Vec<String>,
 }
 
-/// The group of the incident. Its members share a cause.
+/// A group of incidents with a common cause.
 #[derive(Debug, Clone, Serialize, Deserialize)]
 #[cfg_attr(feature = "openapi", derive(utoipa::ToSchema))]
 pub struct ExplainedGroup {
     pub id: Uuid,
     pub cause: GroupCause,
-    /// The cause in one sentence.
+    /// A one-sentence description of the cause.
     pub summary: String,
     /// `open` or `resolved`.
     #[cfg_attr(feature = "openapi", schema(value_type = GroupState))]
     pub state: Word<GroupState>,
     pub opened_at: Timestamp,
     pub resolved_at: Option<Timestamp>,
-    /// `lead`: its notifications cover the group. `member`: people were notified of it with the
-    /// group. `listed`: it depends on another monitor, and its own notification waits.
+    /// The incident's role in the group: `lead` (its notifications cover the group), `member` (it
+    /// was included in the group's notification) or `listed` (its notification is suppressed
+    /// because it depends on another monitor).
     #[cfg_attr(feature = "openapi", schema(value_type = GroupRole))]
     pub role: Word<GroupRole>,
     /// When the incident joined the group.
     pub joined_at: Timestamp,
-    /// How people were notified of the incident, in words.
+    /// A description of how users were notified of the incident.
     pub told: String,
     /// The incident whose notifications cover the group.
     pub lead: ExplainedLead,
-    /// Whether people were notified of the group.
+    /// Whether users were notified of the group.
     pub paged: bool,
     pub member_count: u32,
-    /// The number of members that are not resolved.
+    /// The number of unresolved members.
     pub unresolved_count: u32,
-    /// The first 20 members, by the time of their first failure. `GET /incidents?group=` returns
-    /// all.
+    /// The first 20 members, ordered by the time of their first failure. Use
+    /// `GET /incidents?group=` to list all members.
     pub members: Vec<GroupMember>,
 }
 

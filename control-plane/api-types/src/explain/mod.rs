@@ -1,4 +1,4 @@
-//! Explanations of why people were notified.
+//! Explanations of alerting decisions.
 
 mod checks;
 mod incident;

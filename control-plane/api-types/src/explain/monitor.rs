@@ -1,4 +1,4 @@
-//! The explanation of the state of a monitor at a time.
+//! Explanations of a monitor's state at a point in time.
 
 use crate::{
     ConfirmationRound, Embedded, ExplainedCheck, ExplainedDelivery, ExplainedGroup, Incident,
@@ -8,79 +8,81 @@ use hyperverge_protocol::monitor::Policy;
 use serde::{Deserialize, Serialize};
 use uuid::Uuid;
 
-/// The state of a monitor at a time, and why people were notified or not.
+/// Explains a monitor's state at a point in time, and why users were or were not notified.
 #[derive(Debug, Clone, Serialize, Deserialize)]
 #[cfg_attr(feature = "openapi", derive(utoipa::ToSchema))]
 pub struct MomentExplanation {
-    /// Why people were notified or not, in one sentence.
+    /// A one-sentence summary of why users were or were not notified.
     pub summary: String,
     pub at: Timestamp,
-    /// Where the answer comes from. `stored`: an incident was open, and this is its newest decision
-    /// at that time. `rebuilt`: no incident was open, so the state is counted from the results that
-    /// had arrived. `forgotten`: the results are deleted, or the monitor is a job, which has none.
+    /// The basis of the explanation. `stored`: the latest decision of the incident that was open at
+    /// the time. `rebuilt`: no incident was open, so the state was reconstructed from the results
+    /// received by then. `forgotten`: the results have been deleted, or this is a heartbeat
+    /// monitor, which has none.
     #[cfg_attr(feature = "openapi", schema(value_type = ExplanationSource))]
     pub source: Word<ExplanationSource>,
     /// When the stored decision was made.
     pub decided_at: Option<Timestamp>,
-    /// What a rebuilt answer is based on, in sentences.
+    /// Describes the data from which the state was reconstructed.
     pub rebuilt_from: Vec<String>,
-    /// Says how the history of that time was corrected later. Null if it was not.
+    /// Describes any later correction to the history of that time. Null if there was none.
     #[serde(default)]
     pub corrected: Option<String>,
-    /// What is not known about that time, in sentences.
+    /// Human-readable caveats about what could not be determined.
     pub unknown: Vec<String>,
     pub monitor: MomentMonitor,
-    /// The state of the regions. Null if the monitor was disabled or did not exist, or if `source`
-    /// is `forgotten`.
+    /// The region states. Null if the monitor was disabled or did not exist, or if `source` is
+    /// `forgotten`.
     pub vote: Option<VoteCount>,
-    /// The agent of each region, and its latest checks. Rebuilt from the results.
+    /// Each region's agent and recent checks, reconstructed from the results.
     pub seats: Vec<MomentRegion>,
-    /// The silence or maintenance window that suppressed notifications. If there were several, the
-    /// one that ends last.
+    /// The silence or maintenance window that was suppressing notifications. If several applied,
+    /// this is the one that ends last.
     pub hold: Option<MomentSuppression>,
-    /// The newest checks of each region that had arrived by then.
+    /// The latest checks received from each region by the requested time.
     pub checks: Vec<ExplainedCheck>,
-    /// The confirmation checks of the ten minutes before, with all answers until now.
+    /// Confirmation rounds from the preceding ten minutes, including results that arrived later.
     pub bursts: Vec<ConfirmationRound>,
-    /// Failures of the ten minutes before without confirmation checks, with the reason.
+    /// Failures in the preceding ten minutes for which confirmation checks were skipped, with the
+    /// reason.
     pub not_asked: Vec<SkippedConfirmation>,
-    /// The present state of the incident that was open.
+    /// The current state of the incident that was open at the requested time.
     pub incident: Option<Incident>,
-    /// The present state of the group that the incident was in.
+    /// The current state of the group that the incident belonged to.
     pub group: Option<ExplainedGroup>,
-    /// The notifications that were planned by then, and what happened to them later.
+    /// Notifications planned up to the requested time, with their eventual outcomes.
     pub intents: Vec<PlannedNotification>,
-    /// The notifications to each recipient by then, and what happened to them later.
+    /// Deliveries created up to the requested time, with their eventual outcomes.
     pub deliveries: Vec<ExplainedDelivery>,
 }
 
-/// The monitor at that time.
+/// The monitor's configuration at the requested time.
 #[derive(Debug, Clone, Serialize, Deserialize)]
 #[cfg_attr(feature = "openapi", derive(utoipa::ToSchema))]
 pub struct MomentMonitor {
     pub id: Uuid,
     pub name: String,
-    /// The revision at that time. Null if there was none.
+    /// The revision in effect at the requested time. Null if there was none.
     pub revision: Option<i64>,
     pub enabled: bool,
     #[cfg_attr(feature = "openapi", schema(value_type = Option<Policy>))]
     pub policy: Option<Embedded<Policy>>,
 }
 
-/// A region with its agent.
+/// A region's agent and recent results at the requested time.
 #[derive(Debug, Clone, Serialize, Deserialize)]
 #[cfg_attr(feature = "openapi", derive(utoipa::ToSchema), schema(as = MomentSeat))]
 pub struct MomentRegion {
     pub region: String,
     /// The agent that checked the monitor. Null if there was none.
     pub agent_id: Option<String>,
-    /// All results of the agent up to this time had arrived.
+    /// The time up to which all of the agent's results had been received.
     pub complete_through: Option<Timestamp>,
-    /// The number of failures in a row, or of checks in a row that say nothing about the target.
+    /// The number of consecutive failed checks, or of consecutive inconclusive checks.
     pub failures: u32,
-    /// The number of successful checks in a row.
+    /// The number of consecutive successful checks.
     pub successes: u32,
-    /// When the present row of equal results began.
+    /// When the current streak of identical outcomes started.
     pub streak_began: Option<Timestamp>,
 }
 
@@ -91,12 +93,12 @@ pub struct MomentSuppression {
     /// `silence` or `maintenance`.
     pub kind: String,
     pub id: Uuid,
-    /// The name of the maintenance window, or the comment of the silence.
+    /// The maintenance window's name or the silence's comment.
     pub name: String,
     pub until: Timestamp,
 }
 
-/// What an explanation is based on.
+/// The data that an explanation is based on.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize)]
 #[cfg_attr(feature = "openapi", derive(utoipa::ToSchema))]
 #[serde(rename_all = "lowercase")]

@@ -1,4 +1,4 @@
-//! The notifications in an explanation.
+//! Notifications, as shown in explanations.
 
 use crate::Timestamp;
 use serde::{Deserialize, Serialize};
@@ -8,46 +8,48 @@ use uuid::Uuid;
 #[derive(Debug, Clone, Serialize, Deserialize)]
 #[cfg_attr(feature = "openapi", derive(utoipa::ToSchema), schema(as = ExplainedIntent))]
 pub struct PlannedNotification {
-    /// The number of the event in the timeline.
+    /// The sequence number of the timeline event.
     pub event: i64,
-    /// `opened`, `widened` or `resolved`.
+    /// `opened`, `widened` (escalated) or `resolved`.
     pub kind: String,
-    /// Whether it has low priority: no monitor is down by its quorum. It goes to the monitor's
-    /// channels too if the monitor is degraded or has too little data.
+    /// Whether the notification is low-priority, because no monitor has reached its quorum for
+    /// being down. It is still sent to the monitor's channels if the monitor is degraded or has
+    /// insufficient data.
     pub quiet: bool,
     pub due_at: Timestamp,
-    /// The last reason why it was suppressed or had to wait, in words.
+    /// The most recent reason that the notification was suppressed or delayed.
     pub held: Option<String>,
-    /// When it was sent or dropped. Null while it waits.
+    /// When the notification was sent or dropped. Null while it is pending.
     pub settled_at: Option<Timestamp>,
-    /// What happened to it, in words.
+    /// A human-readable description of the outcome.
     pub outcome: Option<String>,
 }
 
-/// A notification to one recipient.
+/// The delivery of a notification to one recipient.
 #[derive(Debug, Clone, Serialize, Deserialize)]
 #[cfg_attr(feature = "openapi", derive(utoipa::ToSchema))]
 pub struct ExplainedDelivery {
     pub id: Uuid,
-    /// The lead incident of the group, if the notification covers the group. Null if it is the
-    /// incident's own.
+    /// For a group notification, the ID of the group's lead incident. Null for the incident's own
+    /// notifications.
     pub through: Option<Uuid>,
-    /// The number of the event in the timeline of that incident.
+    /// The sequence number of the event in the notifying incident's timeline.
     pub event: i64,
     pub kind: String,
-    /// Whether it has low priority: no monitor was down by its quorum.
+    /// Whether the notification was low-priority, because no monitor had reached its quorum for
+    /// being down.
     pub quiet: bool,
     pub channel_id: Uuid,
-    /// The name of the channel. Null if the channel is deleted.
+    /// The name of the channel. Null if the channel has been deleted.
     pub channel: Option<String>,
     /// The address of the recipient. Empty for channels with a single recipient.
     pub recipient: String,
-    /// `pending`, `delivered`, `dead` (not delivered), `discarded`, or `superseded` (a later
-    /// notification covers it).
+    /// `pending`, `delivered`, `dead` (undeliverable), `discarded`, or `superseded` (replaced by a
+    /// later notification).
     pub state: String,
     pub attempts: u32,
     pub last_error: Option<String>,
-    /// Whether an attempt was sent and not answered, so that it may have arrived.
+    /// Whether an attempt got no response, so the notification may have been delivered after all.
     pub may_have_arrived: bool,
     pub created_at: Timestamp,
     pub settled_at: Option<Timestamp>,

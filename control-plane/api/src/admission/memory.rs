@@ -1,7 +1,7 @@
-//! The memory of one request: its body, what it is parsed into, and a large answer.
+//! Accounts for the memory used by a request's body, its parsed form and any large response.
 //!
-//! A request reserves memory before it uses it. It never waits for memory, because it would hold
-//! what it has meanwhile.
+//! A request must reserve memory before using it. Reservations fail instead of waiting, because a
+//! waiting request would keep holding the memory that it already has.
 
 use super::{lock, refusal};
 use crate::limits::{ANONYMOUS_MEMORY, ORGANISATION_MEMORY, SMALL_REQUEST_MEMORY};
@@ -12,10 +12,10 @@ use hyperverge_control_services::metrics::labels::RequestLimit;
 use std::sync::{Arc, Mutex};
 use std::time::Duration;
 
-/// How long a refused client should wait.
+/// The `Retry-After` delay for requests rejected for lack of memory.
 const RETRY_AFTER: Duration = Duration::from_secs(1);
 
-/// The reservation of a request. It ends when its last clone is dropped.
+/// A handle to a request's memory reservation, which is released when the last clone is dropped.
 #[derive(Debug, Clone)]
 pub(crate) struct Memory(Arc<Reservation>);
 
@@ -31,12 +31,12 @@ impl Memory {
         Self(Arc::new(Reservation { api: api.clone(), organisation, bytes: Mutex::new(0) }))
     }
 
-    /// The reservation that the layer has made for `request`.
+    /// Returns the reservation that the admission middleware attached to `request`.
     pub(crate) fn of<B>(request: &http::Request<B>, api: &Api) -> Self {
         request.extensions().get().cloned().unwrap_or_else(|| Self::new(api, None))
     }
 
-    /// Reserves more bytes. Returns 429 if other requests hold them.
+    /// Reserves `additional` bytes. Fails with HTTP 429 if other requests have used up the budget.
     pub(crate) fn reserve(&self, more: usize) -> Result<(), Problem> {
         let Reservation { api, organisation, bytes } = &*self.0;
         let mut bytes = lock(bytes);
@@ -49,7 +49,7 @@ impl Memory {
         Ok(())
     }
 
-    /// Keeps the reservation until the client has read `answer`.
+    /// Wraps `body` so that the reservation is held until the response has been sent.
     pub(crate) fn until_sent(self, answer: Vec<u8>) -> Bytes {
         Bytes::from_owner(Answer { answer, _memory: self })
     }
@@ -60,7 +60,8 @@ impl Reservation {
         if self.organisation.is_some() { ORGANISATION_MEMORY } else { ANONYMOUS_MEMORY }
     }
 
-    /// What the budget counts of `bytes`. At most the share, so a request alone always fits.
+    /// Returns how much of `bytes` is charged to the budget. It is capped at the quota, so that a
+    /// request running alone always fits.
     fn counted(&self, bytes: usize) -> usize {
         if bytes <= SMALL_REQUEST_MEMORY { 0 } else { bytes.min(self.share()) }
     }

@@ -1,9 +1,10 @@
-//! Admits a request, or refuses it with 429. Each process counts for itself.
+//! Per-process rate limiting. Requests over the limit are rejected with HTTP 429.
 //!
-//! A request with a valid token counts for this token. Every other request counts for its address.
-//! So made-up tokens gain nothing, and a flood from an address does not stop the tokens there.
+//! A request with a valid token is charged to that token, and any other request to its IP address.
+//! Fake tokens therefore cannot bypass the limit, and a flood from one address does not block valid
+//! tokens used from that address.
 //!
-//! A new route is limited unless [`Counting::of`] lists it.
+//! New routes are rate limited unless [`RateLimitMode::for_route`] exempts them.
 
 mod memory;
 mod tokens;
@@ -28,14 +29,14 @@ use std::time::{Duration, Instant};
 use tokens::KnownTokens;
 use uuid::Uuid;
 
-/// What the clients of this process have used.
+/// This process's rate limit and memory accounting.
 #[derive(Debug)]
 pub(super) struct Admission {
     began: Instant,
     known: KnownTokens,
     tokens: Mutex<Buckets<Uuid>>,
     addresses: Mutex<Buckets<Network>>,
-    /// By organisation. Requests without a valid token have none.
+    /// Reserved memory, keyed by organisation. Unauthenticated requests use the key `None`.
     memory: Mutex<Budget<Option<OrganisationId>>>,
 }
 
@@ -51,12 +52,13 @@ impl Default for Admission {
     }
 }
 
-/// Which requests of a route count.
+/// Determines which requests to a route count towards the rate limit.
 enum Counting {
     All,
-    /// The reports of known jobs are never refused.
+    /// Only pings with an unknown key count, so that real heartbeats are never rejected.
     UnknownKeys,
-    /// The answers come from memory, and many visitors may share the address of a cache.
+    /// The route is exempt, because it is served from memory and many visitors may share a caching
+    /// proxy's address.
     Never,
 }
 
@@ -71,7 +73,7 @@ impl Counting {
     }
 }
 
-/// The layer. It gives each request its [`Memory`].
+/// Middleware that applies the rate limits and attaches a [`RequestMemory`] to each request.
 pub(super) async fn admit(
     State(api): State<Api>,
     ClientNetwork(network): ClientNetwork,
@@ -81,6 +83,7 @@ pub(super) async fn admit(
     let route = request.extensions().get::<MatchedPath>().map_or("", MatchedPath::as_str);
     let counting = Counting::of(route);
     let (mut parts, body) = request.into_parts();
+
     let mut organisation = None;
     if let Counting::All = counting {
         match api.admission.known.holder(&api, &mut parts).await? {
@@ -91,10 +94,12 @@ pub(super) async fn admit(
             None => count_address(&api, network)?,
         }
     }
+
     let memory = Memory::new(&api, organisation);
     parts.extensions.insert(memory.clone());
     let response = next.run(Request::from_parts(parts, body)).await;
     drop(memory);
+
     if matches!(counting, Counting::UnknownKeys) && response.status() == StatusCode::NOT_FOUND {
         count_address(&api, network)?;
     }
@@ -115,7 +120,7 @@ fn count_address(api: &Api, network: Network) -> Result<(), Problem> {
     taken.map_err(|wait| refusal(&api.shared.metrics, RequestLimit::Address, wait))
 }
 
-/// Counts a refusal, and returns its answer.
+/// Records a rejected request in the metrics, and returns its HTTP 429 error.
 fn refusal(metrics: &Metrics, limit: RequestLimit, wait: Duration) -> Problem {
     metrics.http_requests_limited_total.with_label_values(&[limit.as_ref()]).inc();
     let cause = match limit {
@@ -126,7 +131,8 @@ fn refusal(metrics: &Metrics, limit: RequestLimit, wait: Duration) -> Problem {
     Problem::limited(cause, wait)
 }
 
-/// No code panics while it holds one of these locks, so a poisoned one has valid counts.
+/// Locks `mutex`, ignoring poisoning. No code panics while holding these locks, so the counters are
+/// always valid.
 fn lock<T>(mutex: &Mutex<T>) -> MutexGuard<'_, T> {
     mutex.lock().unwrap_or_else(PoisonError::into_inner)
 }

@@ -1,6 +1,7 @@
-//! Remembers whose tokens this process has seen, so that counting a request needs no query.
+//! Caches recently validated tokens, so that rate limiting does not need a database query.
 //!
-//! This grants nothing: each handler still checks its [`Caller`] against the database.
+//! The cache is never used for authorisation: each handler still checks its [`Caller`] against the
+//! database.
 
 use super::lock;
 use crate::limits::{RATE_CLIENTS, RATE_TOKEN_KNOWN};
@@ -17,20 +18,20 @@ use std::sync::Mutex;
 use std::time::Instant;
 use uuid::Uuid;
 
-/// Whose allowance a token uses.
+/// The identity that a token's requests are charged to.
 #[derive(Debug, Clone, Copy)]
 pub(super) struct Holder {
-    /// The API token, or the session. A refreshed access token keeps its session.
+    /// The ID of the API token or session. Refreshing an access token does not change its session.
     pub(super) id: Uuid,
     pub(super) organisation: OrganisationId,
 }
 
-/// Valid tokens by the hash of their header, each with the time of its check.
+/// Maps the hash of a valid `Authorization` header to its identity and the time it was validated.
 #[derive(Debug, Default)]
 pub(super) struct KnownTokens(Mutex<HashMap<[u8; 32], (Holder, Instant)>>);
 
 impl KnownTokens {
-    /// The holder of the request's token. `None` without a valid token.
+    /// Returns the identity of the request's token, or `None` if there is no valid token.
     pub(super) async fn holder(
         &self,
         api: &Api,
@@ -42,12 +43,14 @@ impl KnownTokens {
         if let Some((holder, _)) = known.filter(|(_, at)| at.elapsed() < RATE_TOKEN_KNOWN) {
             return Ok(Some(holder));
         }
+
         let caller = match Caller::from_request_parts(parts, api).await {
             Ok(caller) => caller,
             Err(problem) => return problem.into_errors().map(|_| None),
         };
         let id = caller.family.map_or(caller.user.as_uuid(), SessionId::as_uuid);
         let holder = Holder { id, organisation: caller.organisation };
+
         let mut all = lock(&self.0);
         if all.len() >= RATE_CLIENTS {
             all.clear();

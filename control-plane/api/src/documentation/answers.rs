@@ -1,8 +1,8 @@
-//! Documents the answers of each operation: success, and every error that can occur.
+//! Documents each operation's success and error responses.
 //!
-//! The errors follow from the operation: whether it needs a signed-in user, a body, or an id in
-//! its path. So handlers document only what is special about them. To document a new status for
-//! many operations, add a row to [`PROBLEMS`].
+//! The possible errors are inferred from the operation, such as whether it requires authentication,
+//! a body or a path ID. Handlers therefore only document their special cases. To document a new
+//! status code for many operations, add it to [`SHARED_PROBLEMS`].
 
 use super::ProblemBody;
 use utoipa::ToSchema;
@@ -12,20 +12,20 @@ use utoipa::openapi::{
     Components, Content, Object, Ref, RefOr, Response, ResponseBuilder, Schema, Type,
 };
 
-/// The name of the response for an unchanged answer.
+/// The name of the shared HTTP 304 response.
 const NOT_MODIFIED: &str = "NotModified";
 const PROBLEM_TYPE: &str = "application/problem+json";
 
 /// An error that several operations can return.
 struct SharedProblem {
     status: &'static str,
-    /// Its name in the document.
+    /// The response's name in the OpenAPI document.
     name: &'static str,
     description: &'static str,
     occurs: fn(&Shape) -> bool,
 }
 
-/// The properties of an operation that decide which errors it can return.
+/// The properties of an operation that determine which errors it can return.
 struct Shape {
     writes: bool,
     signed_in: bool,
@@ -75,10 +75,11 @@ const fn problem(
     SharedProblem { status, name, description, occurs }
 }
 
-/// Adds the shared errors to the responses of the document.
+/// Registers the shared responses as reusable components.
 pub(super) fn add_shared(components: &mut Components) {
     let same = ResponseBuilder::new().description("Your copy is up to date (`If-None-Match`).");
     components.responses.insert(NOT_MODIFIED.to_owned(), same.build().into());
+
     for problem in &PROBLEMS {
         let mut response = ResponseBuilder::new().description(problem.description).build();
         add_problem_body(&mut response);
@@ -92,7 +93,7 @@ pub(super) fn add_shared(components: &mut Components) {
     }
 }
 
-/// Completes the responses that the handler declares, and adds the errors that can occur.
+/// Fills in the responses declared by the handler, and adds the shared errors that apply.
 pub(super) fn complete(path: &str, writes: bool, operation: &mut Operation, known: &Components) {
     let shape = Shape::of(path, writes, operation);
     let answers = &mut operation.responses.responses;
@@ -104,6 +105,7 @@ pub(super) fn complete(path: &str, writes: bool, operation: &mut Operation, know
             add_problem_body(answer);
         }
     }
+
     if !writes {
         let same = Ref::from_response_name(NOT_MODIFIED).into();
         answers.insert("304".to_owned(), same);
@@ -122,9 +124,11 @@ impl Shape {
         });
         let parameters: Vec<_> = parameters.collect();
         let has_header = |name| parameters.contains(&(&ParameterIn::Header, name));
+
         Self {
             writes,
-            // The document requires a token. Only public operations override that.
+            // Authentication is required by default, and only public operations override
+            // `security`.
             signed_in: operation.security.is_none(),
             has_body: operation.request_body.is_some(),
             has_path_id: path.contains('{'),
@@ -140,7 +144,8 @@ fn add_problem_body(answer: &mut Response) {
     answer.content.insert(PROBLEM_TYPE.to_owned(), Content::new(Some(schema)).into());
 }
 
-/// Describes an answer with the first sentence of its schema.
+/// Gives a success response a default description, taken from the first sentence of its schema's
+/// description.
 fn describe_success(status: &str, answer: &mut Response, known: &Components) {
     if status == "201" {
         let place = text_header("Path of the new resource, if it has one");
@@ -149,6 +154,7 @@ fn describe_success(status: &str, answer: &mut Response, known: &Components) {
     if !answer.description.is_empty() {
         return;
     }
+
     let content = answer.content.values().find_map(|content| match content {
         RefOr::T(content) => content.schema.as_ref(),
         RefOr::Ref(_) => None,
@@ -162,7 +168,7 @@ fn describe_success(status: &str, answer: &mut Response, known: &Components) {
     };
 }
 
-/// The first sentence of a schema's description.
+/// Returns the first sentence of a referenced schema's description.
 fn summary(schema: &RefOr<Schema>, known: &Components) -> Option<String> {
     let RefOr::Ref(reference) = schema else { return None };
     let name = reference.ref_location.rsplit('/').next()?;

@@ -1,5 +1,5 @@
-//! The OpenAPI document. Most of it comes from the attributes of the handlers. This module adds
-//! what all operations have in common.
+//! Generates the OpenAPI document. Most of it comes from the handlers' attributes, and this module
+//! adds the parts common to all operations.
 
 mod answers;
 mod parameters;
@@ -23,7 +23,7 @@ const DESCRIPTION: &str = "Send a token as `Authorization: Bearer …`.\n\n\
     `/monitors…` and `/auth/…` also work without the prefix `/api/v1`. If a path does not support \
     a method, the answer is 405, and `Allow` lists the methods that it supports.";
 
-/// The document of this version of the program.
+/// Builds the OpenAPI document for this version.
 pub fn openapi() -> OpenApi {
     let (_, mut document) = v1::routes().split_for_parts();
     document.info = InfoBuilder::new()
@@ -32,6 +32,7 @@ pub fn openapi() -> OpenApi {
         .description(Some(DESCRIPTION))
         .license(Some(License::new("Apache-2.0")))
         .build();
+
     let components = document.components.get_or_insert_with(Components::new);
     components.schemas.insert(ProblemBody::name().into_owned(), ProblemBody::schema());
     let mut nested = Vec::new();
@@ -39,6 +40,7 @@ pub fn openapi() -> OpenApi {
     components.schemas.extend(nested);
     schemas::finish(components);
     requests::describe(components);
+
     components.add_security_scheme(
         "bearer",
         SecurityScheme::Http(
@@ -46,6 +48,7 @@ pub fn openapi() -> OpenApi {
         ),
     );
     document.security = Some(vec![SecurityRequirement::new("bearer", Vec::<String>::new())]);
+
     answers::add_shared(components);
     for (path, item) in &mut document.paths.paths {
         for (writes, operation) in operations(item) {
@@ -56,14 +59,14 @@ pub fn openapi() -> OpenApi {
     document
 }
 
-/// Each operation, with `true` if its method changes something.
+/// Returns each operation on a path, paired with whether its method modifies state.
 fn operations(item: &mut PathItem) -> impl Iterator<Item = (bool, &mut Operation)> {
     let PathItem { get, put, post, delete, patch, .. } = item;
     let writes = [put, post, delete, patch].into_iter().flatten();
     get.iter_mut().map(|read| (false, read)).chain(writes.map(|write| (true, write)))
 }
 
-/// The text of `docs/openapi.json`.
+/// Returns the contents of `docs/openapi.json`.
 pub fn openapi_text() -> Result<String, serde_json::Error> {
     Ok(serde_json::to_string_pretty(&openapi())? + "\n")
 }

@@ -1,10 +1,10 @@
-//! Documents the parameters that many operations take.
+//! Documents parameters that are common to many operations.
 
 use crate::id::{NAMED, is_named};
 use utoipa::openapi::path::{Operation, Parameter};
 use utoipa::openapi::{RefOr, Schema};
 
-/// Completes the parameters of an operation.
+/// Adds details to an operation's `id` and `Idempotency-Key` parameters.
 pub(super) fn finish(path: &str, operation: &mut Operation) {
     for parameter in operation.parameters.iter_mut().flatten() {
         let RefOr::T(Parameter {
@@ -16,6 +16,7 @@ pub(super) fn finish(path: &str, operation: &mut Operation) {
         else {
             continue;
         };
+
         if name == "id" && NAMED.iter().any(|(before, ..)| is_named(path, before)) {
             text.format = None;
             description.get_or_insert_default().push_str(", by id or name");

@@ -1,5 +1,6 @@
-//! Documents what requests may contain besides the fields of their types. Answers have one form of
-//! each value, but requests can use several.
+//! Documents the additional fields and formats that requests accept.
+//!
+//! Responses use one canonical form for each value, whereas requests may use several.
 
 use crate::returned::{self, Resource};
 use serde_json::json;
@@ -13,10 +14,10 @@ const INTERVAL: &str = "Time between two checks of a region, 1s to 24h. The defa
     number means seconds.";
 const TIMEOUT: &str = "The longest time of a check, at most the interval and 60s. The default is \
     10s, or the interval if that is shorter. A number means seconds.";
-/// The schema of `expect` in requests.
+/// The name of the schema used for `expect` in requests.
 const EXPECT: &str = "NewExpect";
 
-/// Completes the schemas of requests.
+/// Extends request schemas with the alternative forms that they accept.
 pub(super) fn describe(components: &mut Components) {
     for resource in returned::ALL {
         for request in resource.requests {
@@ -25,6 +26,7 @@ pub(super) fn describe(components: &mut Components) {
             }
         }
     }
+
     if let Some(monitor) = object(components, "MonitorSpec") {
         for (field, types, meaning) in [
             ("interval", &[Type::String, Type::Number][..], INTERVAL),
@@ -39,6 +41,7 @@ pub(super) fn describe(components: &mut Components) {
         let expect = Ref::from_schema_name(EXPECT);
         monitor.properties.insert("expect".to_owned(), expect.into());
     }
+
     let Some(mut expect) = object(components, "Expect").map(|expect| expect.clone()) else {
         return;
     };
@@ -61,7 +64,7 @@ fn object<'a>(components: &'a mut Components, name: &str) -> Option<&'a mut Obje
     }
 }
 
-/// Adds the fields that a client may send back unchanged.
+/// Adds the read-only response fields that a client may echo back in a request.
 fn add_returned(schema: &mut Object, resource: &Resource) {
     for field in ["id", "revision"].iter().chain(resource.fields) {
         let object = ObjectBuilder::new();

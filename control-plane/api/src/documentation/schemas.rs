@@ -1,12 +1,12 @@
-//! Simplifies the schemas for validators and client generators.
+//! Simplifies schemas for validators and client generators.
 //!
-//! Derived schemas describe Rust types. Here flattened structs become one object, items of lists get a
-//! name, and alternative words become one enumeration.
+//! Derived schemas mirror the Rust types. This module merges flattened structs into single objects,
+//! names the item schemas of lists, and combines string alternatives into one enum.
 
 use utoipa::openapi::schema::{ArrayItems, OneOf};
 use utoipa::openapi::{Components, Object, Ref, RefOr, Schema};
 
-/// The beginning of the name of a list's schema. The name of its items follows.
+/// Prefix of a paginated list's schema name. It is followed by the name of the item type.
 const PAGE: &str = "Page_";
 
 pub(super) fn finish(components: &mut Components) {
@@ -19,7 +19,8 @@ pub(super) fn finish(components: &mut Components) {
     }
 }
 
-/// Replaces the schema of list items by a reference, because other operations return the same type.
+/// Replaces inline item schemas in lists with references, because other operations return the same
+/// types.
 fn name_items(components: &mut Components) {
     let mut items = Vec::new();
     for (name, schema) in &mut components.schemas {
@@ -32,13 +33,14 @@ fn name_items(components: &mut Components) {
             items.push((name.to_owned(), std::mem::replace(item.as_mut(), reference)));
         }
     }
+
     for (name, item) in items {
         components.schemas.entry(name).or_insert(item);
     }
 }
 
-/// Writes a flattened struct as one object. An `allOf` would never match, because each part
-/// refuses the fields of the others.
+/// Merges each flattened struct into a single object. The generated `allOf` could never match,
+/// because each part rejects the other parts' fields.
 fn flatten(components: &mut Components) {
     let known = components.schemas.clone();
     for schema in components.schemas.values_mut() {
@@ -62,7 +64,7 @@ fn flatten(components: &mut Components) {
     }
 }
 
-/// Joins alternatives that are single words to one enumeration.
+/// Merges the string alternatives of a `oneOf` into a single enum.
 fn join_words(alternatives: &mut OneOf) {
     let words = |item: &RefOr<Schema>| match item {
         RefOr::T(Schema::Object(object)) => object.enum_values.clone(),
@@ -72,6 +74,7 @@ fn join_words(alternatives: &mut OneOf) {
     let Some(first) = alternatives.items.iter().position(|item| words(item).is_some()) else {
         return;
     };
+
     let mut index = 0;
     alternatives.items.retain(|item| {
         index += 1;

@@ -1,4 +1,4 @@
-//! Writes the installation script, and the line that downloads, checks and runs it.
+//! Generates the install script, and the shell command that downloads, verifies and runs it.
 
 use super::SCRIPT_PATH;
 use super::packages::Package;
@@ -8,7 +8,7 @@ use url::{Host, Url};
 
 const SCRIPT: &str = include_str!("agent.sh");
 
-/// How a new host gets the agent from this control plane.
+/// The information that a new host needs to install the agent from this control plane.
 #[derive(Debug)]
 pub(crate) struct Installer {
     url: String,
@@ -31,8 +31,10 @@ impl Installer {
         SCRIPT.replacen("\nurl=''\npackages=''\n", &values, 1)
     }
 
-    /// `echo` is part of the shell, so the token shows in no list of processes and no log of sudo.
-    /// The line has no `: ` or ` #`, which would change its meaning in the YAML of cloud-init.
+    /// Returns the install command, or `None` if there are no packages.
+    ///
+    /// The token is passed with the `echo` builtin, which keeps it out of process lists and sudo
+    /// logs. The command avoids `: ` and ` #`, which have special meanings in cloud-init YAML.
     pub(crate) fn line(&self, token: &str) -> Option<String> {
         let url = quoted(&format!("{}{SCRIPT_PATH}", self.url));
         let sum = hex::encode(Sha256::digest(self.script()));

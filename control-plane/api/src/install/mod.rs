@@ -1,7 +1,7 @@
-//! Serves what a new host needs: the installation script and the agent's packages.
+//! Serves the agent's install script and packages.
 //!
-//! Neither is secret. The pasted line has the checksum of the script, and the script has those of
-//! the packages. So a download may use plain HTTP or a proxy.
+//! Neither is secret. The install command contains the script's checksum, and the script contains
+//! the packages' checksums, so they can safely be downloaded over plain HTTP or through a proxy.
 
 mod installer;
 mod packages;
@@ -36,12 +36,14 @@ async fn package(State(api): State<Api>, Path(name): Path<String>) -> Result<Res
     let packages = api.agent_packages.list(&api.shared.settings().server.agent_packages).await;
     let package = packages.into_iter().find(|package| package.name == name);
     let package = package.ok_or_else(|| Problem::not_found("package"))?;
+
     let file = File::open(&package.path).await.map_err(Problem::internal)?;
     let chunks = futures_util::stream::try_unfold(file, |mut file| async move {
         let mut chunk = BytesMut::with_capacity(CHUNK_BYTES);
         let count = file.read_buf(&mut chunk).await?;
         Ok::<_, std::io::Error>((count > 0).then(|| (chunk.freeze(), file)))
     });
+
     let headers = [(CONTENT_TYPE, "application/octet-stream"), (CACHE_CONTROL, "no-store")];
     let length = [(CONTENT_LENGTH, package.bytes.to_string())];
     Ok((headers, length, Body::from_stream(chunks)).into_response())

@@ -1,4 +1,4 @@
-//! Lists the agent's packages in `server.agent_packages`, with their checksums.
+//! Lists the agent packages in `server.agent_packages`, with their checksums.
 
 use crate::limits::AGENT_PACKAGES;
 use hyperverge_logging::warn;
@@ -9,7 +9,7 @@ use std::sync::Arc;
 use std::time::SystemTime;
 use tokio::sync::Mutex;
 
-/// A deb or an rpm of the agent.
+/// A deb or RPM package of the agent.
 #[derive(Debug, Clone)]
 pub(super) struct Package {
     pub(super) name: String,
@@ -19,14 +19,15 @@ pub(super) struct Package {
     modified: SystemTime,
 }
 
-/// Remembers the last listing, so that only a changed file is read again.
+/// Caches the package listing, so that only changed files need to be hashed again.
 #[derive(Debug, Default)]
 pub(crate) struct PackageFolder {
     known: Arc<Mutex<Vec<Package>>>,
 }
 
 impl PackageFolder {
-    /// The newest file comes first. A folder that is missing has no packages.
+    /// Lists the packages in `dir`, most recently modified first. A missing directory is treated as
+    /// empty.
     pub(super) async fn list(&self, folder: &str) -> Vec<Package> {
         let (mut known, folder) = (self.known.clone().lock_owned().await, PathBuf::from(folder));
         let listing = tokio::task::spawn_blocking(move || {
@@ -49,7 +50,8 @@ fn read(folder: &Path, known: &[Package]) -> Vec<Package> {
     packages
 }
 
-/// Names go into the script and into URLs, so only plain ones count.
+/// Returns `true` if `name` is an agent package. Only safe characters are accepted, because the
+/// name is embedded in the script and in URLs.
 fn is_package(name: &str) -> bool {
     let is_plain = name.bytes().all(|it| it.is_ascii_alphanumeric() || b"._+~-".contains(&it));
     let is_deb = name.starts_with("hyperverge-agent_") && name.ends_with(".deb");
@@ -65,6 +67,7 @@ fn describe(folder: &Path, name: &str, known: &[Package]) -> io::Result<Package>
     if let Some(package) = same {
         return Ok(package.clone());
     }
+
     let sha256 = hex::encode(Sha256::digest(std::fs::read(&path)?));
     Ok(Package { name: name.to_owned(), path, bytes, sha256, modified })
 }

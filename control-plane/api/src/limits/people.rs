@@ -1,12 +1,12 @@
-//! Limits of accounts, tokens and the sign-in provider.
+//! Limits for accounts, tokens and SSO.
 
 use hyperverge_control_core::time::TimeDelta;
 
-/// Characters of a browser's or program's name that a session stores.
+/// Maximum length of the browser or client name stored with a session.
 pub const CLIENT_CHARS: usize = 200;
-/// The lifetime of a password reset link, ms.
+/// Lifetime of a password reset link.
 pub const RESET_LIFE_MS: TimeDelta = TimeDelta::from_hours(1);
-/// The lifetime of an invitation, ms.
+/// Lifetime of an invitation.
 pub const INVITATION_LIFE_MS: TimeDelta = TimeDelta::from_days(7);
-/// API tokens of an organisation.
+/// Maximum number of API tokens per organisation.
 pub const API_TOKENS: usize = 1_000;

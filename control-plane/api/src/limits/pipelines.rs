@@ -1,18 +1,18 @@
-//! Limits of files and deployment gates.
+//! Limits for configuration as code and deployment gates.
 
 use std::time::Duration;
 
-/// Characters of a source's name.
+/// Maximum length of a source name.
 pub const SOURCE_CHARS: usize = 200;
-/// The `paths` of one `apply`, and the bytes of all of them.
+/// Limits on the `paths` of an apply request, as `(count, total bytes)`.
 pub const SOURCE_PATHS: (usize, usize) = (100, 8_192);
-/// Monitors that the tests of an organisation may check in a minute.
+/// Maximum number of monitors that an organisation's test runs can check per minute.
 pub const TESTED_A_MINUTE: i64 = 5_000;
-/// How long a check of a test waits for its turn.
+/// Maximum time that a check in a test run can spend queued.
 pub const TEST_QUEUE: Duration = Duration::from_secs(600);
-/// How often a test looks for answers.
+/// How often a test run polls for results.
 pub const TEST_POLL: Duration = Duration::from_millis(100);
-/// The longest pause between two lines of a test, so that proxies keep the connection.
+/// Maximum gap between lines of a streamed test response, so that proxies keep the connection open.
 pub const TEST_LINE: Duration = Duration::from_secs(10);
-/// How long a check of a changed monitor waits until its agents have the change.
+/// Maximum time that a check waits for a monitor's latest revision to reach its agents.
 pub const CHANGE_ARRIVES: Duration = Duration::from_secs(10);

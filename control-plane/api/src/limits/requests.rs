@@ -1,64 +1,66 @@
-//! Limits of the rate, the size and the memory of API requests.
+//! Rate, size and memory limits for API requests.
 
 use std::time::Duration;
 
 const MIB: usize = 1024 * 1024;
 
-/// A client may send the requests of this time at once.
+/// The burst allowance: a client may send this much time's worth of requests at once.
 pub const RATE_BURST: Duration = Duration::from_secs(10);
-/// Tokens, and addresses, whose requests are counted.
+/// Maximum number of tokens, and separately of IP addresses, that the rate limiter tracks.
 pub const RATE_CLIENTS: usize = 65_536;
-/// How long the rate limit remembers whose token it has seen.
+/// How long the rate limiter caches a token's identity.
 pub const RATE_TOKEN_KNOWN: Duration = Duration::from_secs(60);
-/// Memory of all requests that are under way, bytes.
+/// Total memory budget for in-flight requests, in bytes.
 pub const REQUESTS_MEMORY: usize = 192 * MIB;
-/// The part of it that one organisation may use.
+/// The portion of the request memory budget that one organisation may use.
 pub const ORGANISATION_MEMORY: usize = 96 * MIB;
-/// The part of it that all requests without a valid token may use together.
+/// The portion of the request memory budget shared by all unauthenticated requests.
 pub const ANONYMOUS_MEMORY: usize = 16 * MIB;
-/// A request that needs at most this much memory is never refused for it.
+/// Requests that need at most this many bytes are exempt from the memory budget.
 pub const SMALL_REQUEST_MEMORY: usize = 64 * 1024;
-/// Values of one JSON document. The largest status page has about 11,000.
+/// Maximum number of values in a JSON document. The largest possible status page has about 11,000.
 pub const JSON_VALUES: usize = 20_000;
-/// The name of a field, bytes. The search for a similar known name takes longer with each byte.
+/// Maximum length of a JSON field name. This bounds the cost of finding "did you mean" suggestions.
 pub const JSON_NAME_BYTES: usize = 1_024;
-/// The most memory that one value takes in all parsed forms of its document, bytes.
+/// Worst-case memory per JSON value, summed over all parsed representations of its document.
 pub const JSON_VALUE_MEMORY: usize = 1_536;
-/// Copies of a document's text that a handler holds at once.
+/// Number of copies of a document's text that a handler may hold at the same time.
 pub const JSON_COPIES: usize = 6;
-/// A larger body is checked on another thread, bytes.
+/// Bodies larger than this are scanned on a blocking thread.
 pub const BODY_SCANNED_IN_PLACE: usize = 16 * 1024;
-/// Such threads at once.
+/// Maximum number of bodies scanned concurrently on blocking threads.
 pub const BODIES_SCANNED: usize = 2;
-/// The largest form of a public page, bytes.
+/// Maximum size of a form submitted to a public page.
 pub const FORM_BYTES: usize = 64 * 1024;
-/// Errors that an answer lists for one resource.
+/// Maximum number of errors reported per resource.
 pub const ERRORS_LISTED: usize = 100;
-/// Characters of a name that an error repeats.
+/// Maximum length of a name quoted in an error.
 pub const ERROR_NAME_CHARS: usize = 256;
-/// Errors that the answer to a bulk request lists.
+/// Maximum number of errors reported for a bulk request.
 pub const BULK_ERRORS: usize = 1_000;
-/// The largest body of `POST /apply`, bytes.
+/// Maximum body size for `POST /apply`.
 pub const APPLY_BYTES: u32 = 32 * 1024 * 1024;
-/// The largest resource in it, bytes.
+/// Maximum size of one resource in an apply request.
 pub const APPLY_RESOURCE_BYTES: usize = 4 * MIB;
-/// Bytes of changed values that its answer shows. Further resources are listed without them.
+/// Maximum total size of the diffs in an apply response. Further resources are listed without a
+/// diff.
 pub const APPLY_CHANGES_BYTES: usize = 32 * MIB;
-/// Monitors that one request may change.
+/// Maximum number of monitors in a bulk update.
 pub const CHANGED_MONITORS: usize = 1_000;
-/// How many of them change in one transaction.
+/// Number of monitors updated per transaction in a bulk update.
 pub const CHANGED_AT_ONCE: usize = 25;
-/// The largest body of `POST /imports`, bytes. Base64 makes files a third larger.
+/// Maximum body size for `POST /imports`. This includes Base64 encoding, which makes files a third
+/// larger.
 pub const IMPORT_BYTES: u32 = 32 * 1024 * 1024;
-/// Uploads that are converted at the same time, each by a child process.
+/// Maximum number of uploads converted concurrently, each in its own child process.
 pub const IMPORT_PROCESSES: usize = 2;
-/// The memory of such a process, bytes.
+/// Memory limit for an import process, in bytes.
 pub const IMPORT_MEMORY: u64 = 384 * 1024 * 1024;
-/// How long it may take.
+/// Time limit for an import process.
 pub const IMPORT_TIME: Duration = Duration::from_secs(20);
-/// The largest result of an import, bytes.
+/// Maximum size of an import's output.
 pub const IMPORT_RESULT_BYTES: u64 = 64 * 1024 * 1024;
-/// Files of one import.
+/// Maximum number of files per import.
 pub const IMPORT_FILES: usize = 200;
-/// The name of such a file, bytes.
+/// Maximum length of an imported file's name.
 pub const IMPORT_NAME_BYTES: usize = 255;

@@ -1,22 +1,24 @@
-//! Limits of work that grows with an installation.
+//! Limits on work that grows with the size of an installation.
 
 use std::time::Duration;
 
-/// Monitors that `apply` reads, creates or deletes with one statement.
+/// Number of monitors that `apply` reads, creates or deletes per SQL statement.
 pub const BULK_BATCH: usize = 200;
-/// The size of the new ones among them, bytes.
+/// Maximum total size of the monitors that `apply` creates in one statement.
 pub const BULK_BATCH_BYTES: usize = 128 * 1024;
-/// A board with more monitors is read in the background, in pages of this size.
+/// Dashboards with more monitors than this are loaded in the background, in pages of this size.
 pub const BOARD_MONITORS: usize = 1_000;
-/// Pages that are read at the same time.
+/// Maximum number of dashboard pages loaded concurrently.
 pub const BOARD_READERS: usize = 2;
-/// A board is read completely within this time.
+/// The period within which a dashboard is fully reloaded.
 pub const BOARD_CYCLE: Duration = Duration::from_secs(120);
-/// A request waits for the next reading if the last one ended this long ago.
+/// If the last dashboard refresh is older than this, requests wait for the next one.
 pub const BOARD_OLDEST: Duration = Duration::from_secs(10);
-/// With more monitors than this, both times grow in proportion.
+/// Above this many monitors, the dashboard's full refresh period and maximum age grow
+/// proportionally.
 pub const BOARD_FULL_SPEED: usize = 25_000;
-/// How long a reading waits for the one before it.
+/// Maximum time that a dashboard refresh waits for the previous one.
 pub const BOARD_QUEUE: Duration = Duration::from_secs(30);
-/// How long a request waits for the writer, to store that its API token was used.
+/// Maximum time that a request waits for the database writer in order to record its API token's
+/// last use.
 pub const TOKEN_USE_WAIT: Duration = Duration::from_millis(250);

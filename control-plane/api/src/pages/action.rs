@@ -1,5 +1,5 @@
-//! Carries out the buttons of [`super::incident_link`], in the name of the channel whose
-//! notification had the link.
+//! Performs the actions offered by [`super::incident_link`]. They are attributed to the channel
+//! whose notification contained the link.
 
 use super::incident_link::{Chosen, Linked, NAME_CHARS};
 use crate::{Api, Problem};
@@ -10,14 +10,14 @@ use hyperverge_control_store::{audit, incidents, monitors};
 
 const HOUR_MS: TimeDelta = TimeDelta::from_hours(1);
 
-/// The name that the person entered.
+/// Returns the sanitised name entered in the form, if any.
 fn given_name(chosen: &Chosen) -> Option<String> {
     let printable = |c: char| if c.is_control() { ' ' } else { c };
     let name: String = chosen.name.trim().chars().take(NAME_CHARS).map(printable).collect();
     Some(name).filter(|name| !name.trim().is_empty())
 }
 
-/// The person's name in a timeline, with the channel of the link.
+/// Describes the user for the incident timeline, including the channel that the link came from.
 fn name(linked: &Linked, chosen: &Chosen) -> String {
     let name = given_name(chosen).unwrap_or_else(|| "somebody".to_owned());
     format!("{name} (by a link in {})", linked.channel.name)
@@ -26,10 +26,12 @@ fn name(linked: &Linked, chosen: &Chosen) -> String {
 pub(super) async fn acknowledge(api: &Api, linked: Linked, chosen: &Chosen) -> Result<(), Problem> {
     let who = name(&linked, chosen);
     let Linked { caller, incident, named, .. } = linked;
+
     let mut tx = api.shared.store.begin().await?;
     let (now, name) = (tx.now().await?, given_name(chosen));
     let by = incidents::Acknowledger { id: caller.user, description: &who, name: name.as_deref() };
     incidents::acknowledge_as(&mut tx, caller.organisation, named, by, now).await?;
+
     let about = ("incident", incident.id, incident.subject_name.as_str());
     audit::note(&mut tx, &caller, "acknowledged", about).await?;
     Ok(tx.commit().await?)
@@ -45,12 +47,15 @@ pub(super) async fn silence(
     let Linked { caller, incident, .. } = linked;
     let mut tx = api.shared.store.begin().await?;
     let now = tx.now().await?;
-    // A resolved incident keeps the name of its time, which another monitor may have now.
+
+    // Look up the monitor's current name. A resolved incident keeps its original name, which may
+    // now belong to another monitor.
     let monitor = match incident.monitor_id() {
         Some(id) => monitors::get(&mut tx, caller.organisation, id).await?,
         None => None,
     };
     let monitors = vec![monitor.map_or_else(|| incident.subject_name.clone(), |one| one.spec.name)];
+
     let suppression = Suppression {
         id: hyperverge_control_base::clock::new_id(),
         kind: SuppressionKind::Silence,
@@ -69,6 +74,7 @@ pub(super) async fn silence(
         created_by,
         created_at: now,
     };
+
     SILENCES.insert(&mut tx, caller.organisation, &row).await?;
     audit::note(&mut tx, &caller, "created", ("silence", id, &incident.subject_name)).await?;
     tx.commit().await?;

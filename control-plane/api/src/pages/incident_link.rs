@@ -1,7 +1,7 @@
-//! The pages behind the links in a notification. Each says what will happen, and has a button for
-//! it.
+//! Confirmation pages for the acknowledge and silence links in notifications.
 //!
-//! Mail programs and scanners open every link, so opening one changes nothing.
+//! Email clients and security scanners open every link, so GET requests have no side effects. Each
+//! page explains the action and has a button to confirm it.
 
 use super::action::{acknowledge, silence};
 use super::page;
@@ -21,12 +21,12 @@ use hyperverge_control_store::incidents::{self, Incident};
 use maud::{Markup, html};
 use serde::Deserialize;
 
-/// How long a person without an account may silence a monitor, hours.
+/// The silence durations offered to users without an account, in hours.
 const HOURS: [u32; 4] = [1, 4, 12, 24];
-/// The longest name, in characters.
+/// Maximum length of the name entered in the form.
 pub(super) const NAME_CHARS: usize = 80;
 
-/// What a person chose on the page.
+/// The form submitted from a confirmation page.
 #[derive(Debug, Default, Deserialize)]
 #[serde(default)]
 pub(super) struct Chosen {
@@ -34,13 +34,13 @@ pub(super) struct Chosen {
     pub(super) hours: String,
 }
 
-/// The caller, channel and incident that a link names.
+/// The caller, channel and incident resolved from a link's token.
 pub(super) struct Linked {
     pub(super) caller: Caller,
     pub(super) channel: Channel,
-    /// The incident that the link names.
+    /// The ID of the incident in the link.
     pub(super) named: IncidentId,
-    /// The same, or a member of its group that still needs somebody.
+    /// The linked incident, or a member of its group that still needs acknowledging.
     pub(super) incident: Incident,
 }
 
@@ -81,6 +81,7 @@ async fn show(
     if linked.incident.state == IncidentState::Resolved {
         return Ok(done("It is over", &html! { p { (summary) } }));
     }
+
     let body = match act {
         Act::Acknowledge if linked.incident.state == IncidentState::Acknowledged => {
             return Ok(done("Already acknowledged", &html! { p { (summary) } }));
@@ -131,6 +132,7 @@ async fn act(
     if linked.incident.state == IncidentState::Resolved {
         return Ok(done("It is over", &html! { p { (linked.incident.summary) } }));
     }
+
     let body = html! { p { (linked.incident.summary) } };
     match act {
         Act::Acknowledge => {
@@ -150,7 +152,7 @@ fn in_hours(hours: u32) -> String {
     if hours == 1 { "1 hour".to_owned() } else { format!("{hours} hours") }
 }
 
-/// What the link names, if it is still valid.
+/// Resolves a link's token. Returns `None` if it is invalid or has expired.
 async fn find(
     api: &Api,
     ClientNetwork(network): ClientNetwork,
@@ -163,6 +165,7 @@ async fn find(
     if tx.now().await? >= ticket.until {
         return Ok(None);
     }
+
     let named = ticket.incident;
     let mut incident = incidents::get(&mut tx, organisation, named).await?;
     if act == Act::Acknowledge
@@ -170,6 +173,7 @@ async fn find(
     {
         incident = incidents::open_member(&mut tx, organisation, named).await?.or(incident);
     }
+
     let channel = channels::get(&mut tx, organisation, ticket.channel).await?;
     let role = Role::Editor;
     let caller = Caller {

@@ -1,4 +1,5 @@
-//! Pages for people without an account. They are rendered here and work without scripts.
+//! Public pages, which need no account. They are rendered on the server and work without
+//! JavaScript.
 
 mod action;
 mod incident_link;
@@ -30,7 +31,7 @@ async fn style() -> impl IntoResponse {
     ([kind, (CACHE_CONTROL, "public, max-age=3600")], [TOKENS, STYLE].concat())
 }
 
-/// A complete page. Values in the markup are escaped.
+/// Renders a complete HTML page. Interpolated values are escaped.
 fn page(status: StatusCode, title: &str, body: &Markup) -> Response {
     let page = html! {
         (DOCTYPE)

@@ -1,4 +1,4 @@
-//! `GET /audit-log`: lists who changed what, or exports it as a file.
+//! Endpoints for listing and exporting the audit log.
 
 use crate::caller::Admin;
 use crate::input::Params;
@@ -25,57 +25,59 @@ pub(super) fn router() -> OpenApiRouter<Api> {
     OpenApiRouter::default().routes(routes!(list)).routes(routes!(export))
 }
 
-/// The page and the filters of a list.
+/// Pagination and filter parameters for the audit log.
 #[derive(Debug, Deserialize, utoipa::IntoParams)]
 #[serde(deny_unknown_fields)]
 #[into_params(parameter_in = Query)]
 struct AuditQuery {
-    /// The number of items on a page, 1 to 200.
+    /// The number of items per page, from 1 to 200.
     #[param(default = 50, minimum = 1, maximum = 200)]
     limit: Option<i64>,
-    /// The `next_cursor` of the previous page. Leave it out to get the first page.
+    /// The `next_cursor` from the previous page. Omit it to get the first page.
     cursor: Option<String>,
-    /// Only changes by this person or token: an e-mail address, or `token ` and its name.
+    /// Filters by actor: a user's email address, or `token ` followed by an API token's name.
     actor: Option<String>,
-    /// Only changes of this kind of resource, such as `monitor`.
+    /// Filters by resource kind, such as `monitor`.
     kind: Option<String>,
-    /// Only changes of the resource with this id or name.
+    /// Filters by resource ID or name.
     subject: Option<String>,
-    /// Only changes from this time.
+    /// The start of the time range.
     from: Option<ApiTimestamp>,
-    /// Only changes up to this time.
+    /// The end of the time range.
     to: Option<ApiTimestamp>,
 }
 
-/// The form and the filters of an export.
+/// Format and filter parameters for an audit log export.
 #[derive(Debug, Deserialize, utoipa::IntoParams)]
 #[serde(deny_unknown_fields)]
 #[into_params(parameter_in = Query)]
 struct ExportQuery {
-    /// `jsonl` (a line of JSON for each entry) or `csv`.
+    /// `jsonl` (one JSON object per line) or `csv`.
     #[param(default = "jsonl")]
     format: Option<String>,
-    /// Only changes by this person or token: an e-mail address, or `token ` and its name.
+    /// Filters by actor: a user's email address, or `token ` followed by an API token's name.
     actor: Option<String>,
-    /// Only changes of this kind of resource, such as `monitor`.
+    /// Filters by resource kind, such as `monitor`.
     kind: Option<String>,
-    /// Only changes of the resource with this id or name.
+    /// Filters by resource ID or name.
     subject: Option<String>,
-    /// Only changes from this time.
+    /// The start of the time range.
     from: Option<ApiTimestamp>,
-    /// Only changes up to this time.
+    /// The end of the time range.
     to: Option<ApiTimestamp>,
 }
 
-/// A change that a person or a program made.
+/// An audit log entry, which records a change made by a user or API token.
 #[derive(Serialize, utoipa::ToSchema)]
 #[schema(as = AuditEntry)]
 struct EntryView {
     id: Uuid,
     at: ApiTimestamp,
-    /// The e-mail address of the person, or `token ` and the token's name, at that time.
+    /// The user's email address, or `token ` followed by the token's name, at the time of the
+    /// change.
     actor: String,
-    /// The network that the request came from. Empty for the sign-in provider and the host.
+    /// The network that the request came from. Empty for changes made by the SSO provider or
+    /// directly on the server.
     origin: String,
     #[schema(example = "changed")]
     action: String,
@@ -83,12 +85,12 @@ struct EntryView {
     kind: String,
     subject_id: String,
     subject: String,
-    /// The fields that changed, each as `[before, after]`. Secrets are left out.
+    /// The changed fields, each as `[before, after]`, excluding secrets.
     #[schema(value_type = Object, example = json!({"interval": ["60s", "30s"]}))]
     changes: Map<String, Value>,
 }
 
-/// Lists who changed what, the newest first.
+/// Lists audit log entries, most recent first.
 #[utoipa::path(get, path = "/audit-log", tag = "people", operation_id = "list_audit_log",
     params(AuditQuery), responses((status = 200, body = Page<EntryView>)))]
 async fn list(
@@ -104,7 +106,7 @@ async fn list(
     Ok(Paged::new(rows, &page, |entry| entry.id.to_string())?.map(EntryView::from))
 }
 
-/// Exports the audit log as a file with at most 100,000 entries, the newest first.
+/// Exports up to 100,000 audit log entries as a file, most recent first.
 #[utoipa::path(get, path = "/audit-log/export", tag = "people", operation_id = "export_audit_log",
     params(ExportQuery), responses((status = 200, body = String, content_type = "text/plain")))]
 async fn export(
@@ -118,13 +120,15 @@ async fn export(
         Some(_) => return Err(Problem::field("format", "must be jsonl or csv")),
     };
     let filter = filter(query.actor, query.kind, query.subject, (query.from, query.to));
+
     let mut tx = api.shared.store.read().await?;
     let newest = audit::page(&mut tx, caller.organisation, &filter, AuditEntryId::max(), 1).await?;
-    // Entries never change, so the newest one stands for the whole file.
+    // Entries are immutable, so the latest entry's ID can serve as the `ETag` for the whole export.
     let newest = newest.first().map(|entry| entry.id).unwrap_or_default();
     drop(tx);
+
     let head = if kind == "csv" { HEAD } else { "" };
-    // The entries leave in parts, so that an export needs little memory.
+    // Stream the entries one page at a time to keep memory use low.
     let parts = stream::try_unfold((AuditEntryId::max(), AUDIT_EXPORT), move |(before, left)| {
         let (shared, filter) = (api.shared.clone(), filter.clone());
         async move {
@@ -136,6 +140,7 @@ async fn export(
             Ok::<_, StoreError>(next.map(|next| (text, next)))
         }
     });
+
     let headers = [
         (CONTENT_TYPE, "text/plain; charset=utf-8".to_owned()),
         (CONTENT_DISPOSITION, format!("attachment; filename=audit-log.{kind}")),

@@ -1,4 +1,4 @@
-//! `GET /capacity`: returns the size of the database, and how it grows.
+//! `GET /capacity`: returns the database size and a growth forecast.
 
 use crate::caller::Admin;
 use crate::input::Params;
@@ -17,47 +17,49 @@ pub(super) fn router() -> OpenApiRouter<Api> {
     OpenApiRouter::default().routes(routes!(capacity))
 }
 
-/// A retention to compare with the present one.
+/// Retention settings to compare with the current settings.
 #[derive(Debug, Deserialize, utoipa::IntoParams)]
 #[serde(deny_unknown_fields)]
 #[into_params(parameter_in = Query)]
 struct CapacityQuery {
-    /// Days to keep results, 1 to 3650. The default is the present setting.
+    /// Number of days to keep check results, from 1 to 3650. Defaults to the current setting.
     results_days: Option<u32>,
-    /// Days to keep uptime, 1 to 3650. The default is the present setting.
+    /// Number of days to keep uptime history, from 1 to 3650. Defaults to the current setting.
     uptime_days: Option<u32>,
 }
 
-/// The size of the database, for all organisations.
+/// Database storage usage across all organisations.
 #[derive(Serialize, utoipa::ToSchema)]
 #[schema(as = Capacity)]
 struct CapacityView {
     database_bytes: i64,
-    /// Free space on its disk and in its file. Null for PostgreSQL, whose disk may be on another
-    /// machine.
+    /// Free space on the disk plus unused space in the database file. Null for PostgreSQL, which
+    /// may run on another machine.
     free_bytes: Option<i64>,
-    /// The daily growth by results, measured over the last days. 0 on the first day.
+    /// Bytes of check results added per day, measured over the last few days. Zero on the first
+    /// day.
     bytes_a_day: i64,
-    /// The forecast for the present retention.
+    /// The forecast for the current retention settings.
     retention: RetentionView,
-    /// The forecast for the retention in the request.
+    /// The forecast for the retention settings given in the request.
     asked: RetentionView,
 }
 
-/// The forecast for a retention.
+/// Projected storage usage for the given retention settings.
 #[derive(Serialize, utoipa::ToSchema)]
 #[schema(as = RetentionForecast)]
 struct RetentionView {
     results_days: u32,
     uptime_days: u32,
-    /// The final size of results and uptime, when the oldest are deleted as fast as new ones
-    /// arrive.
+    /// Steady-state size of results and uptime history, reached once old data expires as fast as
+    /// new data arrives.
     bytes: i64,
-    /// Days until the disk is full. Null if it never will be, or if this is not known.
+    /// Days until the disk is full. Null if unknown, or if the disk will never fill up.
     days_until_full: Option<i64>,
 }
 
-/// Returns the size of the database and when its disk will be full, also for another retention.
+/// Returns the database size and predicts when the disk will be full, for both the current and the
+/// requested retention settings.
 #[utoipa::path(get, path = "/capacity", tag = "installation", operation_id = "get_capacity",
     params(CapacityQuery), responses((status = 200, body = CapacityView)))]
 async fn capacity(
@@ -73,6 +75,7 @@ async fn capacity(
             return Err(Problem::field(field, "must be 1 to 3650"));
         }
     }
+
     let mut tx = api.shared.store.read().await?;
     let Size { database_bytes, measured } =
         size::size(&mut tx, settings.sqlite_file().as_deref()).await?;
@@ -81,6 +84,7 @@ async fn capacity(
             measured.forecast(i64::from(results_days), i64::from(uptime_days));
         RetentionView { results_days, uptime_days, bytes, days_until_full }
     };
+
     Ok(Json(CapacityView {
         database_bytes,
         free_bytes: measured.free_bytes,

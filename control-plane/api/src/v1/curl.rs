@@ -1,4 +1,4 @@
-//! `POST /imports/curl`: converts a curl command to a monitor, for the console's form.
+//! `POST /imports/curl`: converts a curl command to a monitor, to prefill the form in the console.
 
 use crate::caller::Editor;
 use crate::input::JsonBody;
@@ -18,20 +18,22 @@ pub(super) fn router() -> OpenApiRouter<Api> {
 #[derive(Deserialize, utoipa::ToSchema)]
 #[serde(deny_unknown_fields)]
 struct CurlCommand {
-    /// As a browser copies it, for bash or the Windows command prompt. At most 256 KiB.
+    /// A curl command as copied from a browser, in bash or Windows command prompt syntax. At most
+    /// 256 KiB.
     command: String,
 }
 
-/// The monitor that sends the request of a curl command.
+/// A monitor that sends the same request as the curl command.
 #[derive(Serialize, utoipa::ToSchema)]
 struct CurlConversion {
-    /// A body for `POST /monitors`. It has the secrets of the command as plain text.
+    /// A request body for `POST /monitors`. Any secrets in the command are included in plain text.
     monitor: MonitorSpec,
-    /// The options and headers that the monitor lacks, each with the reason.
+    /// The options and headers that were not converted, each with an explanation.
     left_out: Vec<String>,
 }
 
-/// Converts a curl command to a monitor. Stores nothing, sends no request, and reads no file.
+/// Converts a curl command to a monitor definition, without saving it, sending the request or
+/// reading any files.
 #[utoipa::path(post, path = "/imports/curl", tag = "monitors", operation_id = "convert_curl",
     request_body = CurlCommand, responses((status = 200, body = CurlConversion)))]
 async fn convert(_editor: Editor, body: JsonBody) -> Result<Json<CurlConversion>, Problem> {

@@ -1,7 +1,7 @@
-//! The six operations of a resource of `definitions.rs`. Each needs a function of its own for the
-//! OpenAPI document.
+//! Generates the six CRUD handlers for a resource built on `definitions.rs`. A macro is needed
+//! because the OpenAPI generator requires a separate function for each operation.
 
-/// Defines `operations::router()`. Each operation is given as its description and its id.
+/// Defines `operations::router()`, given a description and an operation ID for each handler.
 macro_rules! definition_routes {
     (
         $spec:ident => $view:ident at $all:tt, $one:tt;

@@ -1,4 +1,5 @@
-//! What objectives and report schedules share: one specification serves as request, file and row.
+//! Shared handlers for SLOs and report schedules. Both use a single specification type for API
+//! requests, configuration files and database rows.
 
 use super::apply::Put;
 use crate::input::JsonBody;
@@ -21,7 +22,7 @@ use hyperverge_protocol::problem::FieldProblem;
 use serde::Serialize;
 use serde_json::{Map, Value};
 
-/// The answer of a resource with the specification `S`.
+/// The API representation of a resource whose specification type is `S`.
 pub(super) trait Defined<S: Spec>:
     View<Row = Definition<S>, New = S, Change = SpecChange<S>>
 {
@@ -29,15 +30,15 @@ pub(super) trait Defined<S: Spec>:
 
 impl<S: Spec, V: View<Row = Definition<S>, New = S, Change = SpecChange<S>>> Defined<S> for V {}
 
-/// A change of a specification.
+/// A full or partial update to a specification.
 pub(crate) enum SpecChange<S> {
     Whole(S),
-    /// Each replaces its field. `null` restores the default.
+    /// Replaces only the given fields. A `null` value resets a field to its default.
     Fields(Map<String, Value>),
 }
 
 impl<S: Spec> SpecChange<S> {
-    /// Returns the errors of the fields.
+    /// Applies the update to `row` and returns any field validation errors.
     pub(super) fn apply(self, row: &mut Definition<S>) -> Result<Vec<FieldProblem>, Problem> {
         let draft = match self {
             Self::Whole(value) => Draft { value, problems: Vec::new() },
@@ -62,12 +63,12 @@ pub(super) fn new_row<S: Spec>(spec: S, now: Timestamp) -> Definition<S> {
     }
 }
 
-/// The tag of an answer whose state changes without a new revision.
+/// Computes an ETag for a response whose content can change without a new revision.
 pub(super) fn etag(revision: i64, answer: &impl Serialize) -> HeaderValue {
     etag_in_state(revision, &digest(&[serde_json::to_string(answer).unwrap_or_default()]))
 }
 
-/// An error for each name that neither a monitor nor a deleted one has.
+/// Returns a validation error for each name that matches no existing or deleted monitor.
 pub(super) async fn unknown_monitors(
     tx: &mut Tx,
     organisation: OrganisationId,
@@ -79,12 +80,14 @@ pub(super) async fn unknown_monitors(
     let deleted =
         monitors::deleted_ids_of(tx, organisation, &unknown, Timestamp::UNIX_EPOCH).await?;
     unknown.retain(|name| !deleted.contains_key(name));
+
     let places = (0..names.len()).filter(|place| unknown.contains(&names[*place]));
     let rule = "names a monitor that does not exist";
     Ok(places.map(|place| FieldProblem::new(format!("monitors[{place}]"), rule)).collect())
 }
 
-/// Like [`unknown_monitors`] for the names that a row adds. It keeps them from being renamed meanwhile.
+/// Like [`validate_monitor_names`], but only checks names that are not already in the stored
+/// definition. Locks those monitors against concurrent renames.
 pub(super) async fn check_monitors<S: Spec>(
     at: &mut Context<'_>,
     id: S::Id,
@@ -92,7 +95,8 @@ pub(super) async fn check_monitors<S: Spec>(
 ) -> Result<Vec<FieldProblem>, StoreError> {
     let stored = S::TABLE.get(at.tx, at.caller.organisation, id).await?;
     let stored = stored.map(|mut it| std::mem::take(it.spec.monitors_mut())).unwrap_or_default();
-    // An empty name keeps the place of one that needs no check.
+    // Replace names that need no validation with empty strings, so that errors report the original
+    // indices.
     let added =
         |name: &String| Some(name).filter(|it| is_slug(it) && !stored.contains(it)).cloned();
     let added =
@@ -101,7 +105,8 @@ pub(super) async fn check_monitors<S: Spec>(
     unknown_monitors(at.tx, at.caller.organisation, &added).await
 }
 
-/// Answers `PUT` or `PATCH`. `kind` says how the body changes the specification.
+/// Handles a `PUT` or `PATCH` request. `to_change` converts the request body to a full or partial
+/// update.
 pub(super) async fn change<S: Spec, V: Defined<S>, B: serde::de::DeserializeOwned>(
     (api, caller): (&Api, Caller),
     (id, preconditions, body): (S::Id, IfMatch, JsonBody),
@@ -111,7 +116,7 @@ pub(super) async fn change<S: Spec, V: Defined<S>, B: serde::de::DeserializeOwne
     resource::change::<V>(api, caller, id, &preconditions, change).await
 }
 
-/// Answers `DELETE`.
+/// Handles a `DELETE` request.
 pub(super) async fn delete<S: Spec, V: Defined<S>>(
     (api, caller): (&Api, Caller),
     id: S::Id,
@@ -125,7 +130,8 @@ pub(super) async fn delete<S: Spec, V: Defined<S>>(
     Ok(StatusCode::NO_CONTENT)
 }
 
-/// Applies a resource of a file: creates it, or replaces the `present` one.
+/// Applies a resource from a configuration file, replacing the resource with `existing_id` or
+/// creating a new one.
 pub(super) async fn put<S: Spec, V: Defined<S>>(
     (tx, caller): (&mut Tx, Caller),
     body: JsonBody,
@@ -138,7 +144,7 @@ pub(super) async fn put<S: Spec, V: Defined<S>>(
         .await
 }
 
-/// Deletes one. Returns its name, or `None` if it does not exist.
+/// Deletes a definition and returns its name, or `None` if it does not exist.
 pub(super) async fn end<S: Spec, V: Defined<S>>(
     tx: &mut Tx,
     caller: Caller,
@@ -151,7 +157,7 @@ pub(super) async fn end<S: Spec, V: Defined<S>>(
     Ok(Some(name))
 }
 
-/// Makes those that name a monitor follow its rename.
+/// Updates all definitions that reference a renamed monitor.
 pub(super) async fn follow_rename<S: Spec, V: Defined<S>>(
     at: &mut Context<'_>,
     (from, to): (&str, &str),
@@ -162,7 +168,8 @@ pub(super) async fn follow_rename<S: Spec, V: Defined<S>>(
         let mut row = before.clone();
         rename_in(row.spec.monitors_mut(), from, to);
         if row != before {
-            // The old name goes on selecting the past of a monitor that was deleted with it.
+            // If a deleted monitor also had the old name, keep that name so that its history is
+            // still included.
             let deleted = monitors::deleted_ids_of(
                 at.tx,
                 organisation,

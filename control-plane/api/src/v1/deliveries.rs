@@ -1,4 +1,4 @@
-//! `GET /deliveries`: lists the notifications of all incidents.
+//! `GET /deliveries`: lists notification deliveries across all incidents.
 
 use crate::caller::Viewer;
 use crate::input::Params;
@@ -19,25 +19,25 @@ pub(super) fn router() -> OpenApiRouter<Api> {
     OpenApiRouter::default().routes(routes!(list))
 }
 
-/// The page and the filters of the list. A delivery must match all filters.
+/// Pagination and filter parameters. A delivery must match all filters.
 #[derive(Debug, Deserialize, utoipa::IntoParams)]
 #[serde(deny_unknown_fields)]
 #[into_params(parameter_in = Query)]
 struct DeliveriesQuery {
-    /// The number of items on a page, 1 to 200.
+    /// Maximum number of items per page, from 1 to 200.
     #[param(default = 50, minimum = 1, maximum = 200)]
     limit: Option<i64>,
-    /// The `next_cursor` of the previous page. Leave it out to get the first page.
+    /// The `next_cursor` from the previous page. Omit to get the first page.
     cursor: Option<String>,
-    /// Only notifications of the channel with this id.
+    /// Filter by channel ID.
     channel: Option<Uuid>,
-    /// `pending`, `delivered`, `dead`, `discarded` or `superseded`.
+    /// Filter by state: `pending`, `delivered`, `dead`, `discarded` or `superseded`.
     state: Option<String>,
-    /// Only notifications that were created at this time or later.
+    /// Only include notifications created at or after this time.
     since: Option<ApiTimestamp>,
 }
 
-/// A notification to one recipient.
+/// The delivery of a notification to one recipient.
 #[derive(Serialize, utoipa::ToSchema)]
 #[schema(as = Delivery)]
 struct DeliveryView {
@@ -46,23 +46,23 @@ struct DeliveryView {
     /// The address of the recipient. Empty for channels with a single recipient.
     recipient: String,
     incident_id: Uuid,
-    /// What the incident is about.
+    /// The name of the monitor or other resource that the incident affects.
     subject: String,
-    /// `opened`, `widened` or `resolved`.
+    /// The incident event: `opened`, `widened` or `resolved`.
     #[schema(value_type = String, example = "opened")]
     kind: NoticeKind,
-    /// `pending`, `delivered`, `dead` (not delivered), `discarded`, or `superseded` (a later
-    /// notification covers it).
+    /// The delivery state: `pending`, `delivered`, `dead` (undeliverable), `discarded` or
+    /// `superseded` (replaced by a later notification).
     state: String,
-    /// The number of attempts since it was created or resent.
+    /// The number of delivery attempts since the notification was created or resent.
     attempts: u32,
     last_error: Option<String>,
     created_at: ApiTimestamp,
-    /// When it was delivered, or got another final state.
+    /// When the notification was delivered or reached another final state.
     settled_at: Option<ApiTimestamp>,
 }
 
-/// Lists notifications with their recipients, the newest first.
+/// Lists notifications and their recipients, newest first.
 #[utoipa::path(get, path = "/deliveries", tag = "notification", operation_id = "list_deliveries",
     params(DeliveriesQuery), responses((status = 200, body = Page<DeliveryView>)))]
 async fn list(
@@ -82,6 +82,7 @@ async fn list(
         state: named::word("state", query.state.as_deref(), &states)?,
         since: query.since.map(Timestamp::from),
     };
+
     let page = PageQuery { limit: query.limit, cursor: query.cursor };
     let (before, rows) = (page.after_id()?, page.rows()?);
     let mut tx = api.shared.store.read().await?;

@@ -1,4 +1,4 @@
-//! `GET /history`: returns the uptime of monitors, exact to the millisecond.
+//! `GET /history`: returns monitor uptime with millisecond precision.
 
 use crate::caller::Viewer;
 use crate::input::Params;
@@ -21,79 +21,84 @@ use utoipa_axum::routes;
 use uuid::Uuid;
 
 const DAY_MS: TimeDelta = TimeDelta::from_days(1);
-/// The numbers of past days for which uptime is always shown.
+/// Lengths, in days, of the trailing windows for which uptime is always reported.
 const LAST_DAYS: [i64; 5] = [1, 7, 30, 90, 365];
 
 pub(super) fn router() -> OpenApiRouter<Api> {
     OpenApiRouter::default().routes(routes!(history))
 }
 
-/// The monitors and the time.
+/// The monitors and time range to report on.
 #[derive(Debug, Deserialize, utoipa::IntoParams)]
 #[serde(deny_unknown_fields)]
 #[into_params(parameter_in = Query)]
 struct HistoryQuery {
-    /// The ids of 1 to 100 monitors, separated by commas.
+    /// A comma-separated list of 1 to 100 monitor IDs.
     monitor: String,
-    /// The number of days to list, including today, 1 to 400.
+    /// Number of days to list, including today, from 1 to 400.
     #[param(default = 90, minimum = 1, maximum = 400)]
     days: Option<i64>,
-    /// The start of `time` in the answer. The default is the first of the days.
+    /// Start of the range covered by the response's `time` field. Defaults to the start of the
+    /// period given by `days`.
     from: Option<ApiTimestamp>,
-    /// The end of `time` in the answer. The default is now.
+    /// End of the range covered by the response's `time` field. Defaults to the current time.
     to: Option<ApiTimestamp>,
-    /// `true` adds `latency` and `latency_change` to the answer, which takes longer.
+    /// Whether to include `latency` and `latency_change` in the response. This makes the request
+    /// slower.
     latency: Option<bool>,
-    /// Whether the answer has `checks`, which takes longer. The default is `true` for one monitor.
+    /// Whether to include `checks` in the response. This makes the request slower. Defaults to
+    /// `true` if only one monitor is requested.
     checks: Option<bool>,
 }
 
-/// The uptime of monitors.
+/// Uptime history for the requested monitors.
 #[derive(Serialize, utoipa::ToSchema)]
 #[schema(as = History)]
 struct HistoryView {
-    /// The monitors, sorted by id. Those that do not exist are left out.
+    /// One entry per monitor, sorted by ID. Unknown IDs are skipped.
     items: Vec<MonitorHistoryView>,
 }
 
-/// The uptime of a monitor. It does not count maintenance, and time without data or without checks.
+/// A monitor's uptime history. Uptime excludes maintenance and any periods without data or checks.
 #[derive(Serialize, utoipa::ToSchema)]
 #[schema(as = MonitorHistory)]
 struct MonitorHistoryView {
     monitor: Uuid,
-    /// When the first check was made. Null if there was none.
+    /// When the monitor was first checked. Null if it has never been checked.
     watched_since: Option<ApiTimestamp>,
-    /// The share of time in which the monitor was not down, from 0 to 1, rounded down. The keys are
-    /// the last 1, 7, 30, 90 and 365 days. Null without data.
+    /// The fraction of time that the monitor was not down, from 0 to 1, rounded down. Keyed by
+    /// window length: the last 1, 7, 30, 90 and 365 days. A value is null if its window has no
+    /// data.
     uptime: BTreeMap<i64, Option<f64>>,
-    /// The time between `from` and `to`.
+    /// Time spent in each state between `from` and `to`.
     time: TimeByVerdict,
-    /// `uptime` and `time` without corrections. Absent if there are none.
+    /// The `uptime` and `time` values before corrections. Omitted if there are no corrections.
     #[serde(skip_serializing_if = "Option::is_none")]
     measured: Option<UptimeFigures>,
-    /// The corrections that these figures include. Absent if there are none.
+    /// The corrections applied to these values. Omitted if empty.
     #[serde(skip_serializing_if = "Vec::is_empty")]
     corrections: Vec<CorrectedSpan>,
-    /// The checks of that time. Null without the parameter `checks`.
+    /// Check counts between `from` and `to`. Null unless the `checks` parameter is `true`.
     checks: Option<CheckCounts>,
-    /// The days (UTC) on which the monitor was not `up` all the time, in order.
+    /// The UTC days on which the monitor was not continuously `up`, in chronological order.
     days: Vec<DayView>,
-    /// The median duration of successful checks in all regions, in milliseconds, for each half hour
-    /// of the last 24 hours. Empty without the parameter `latency`.
+    /// Median response time of successful checks across all regions, in milliseconds, for each half
+    /// hour of the last 24 hours. Empty unless the `latency` parameter is `true`.
     latency: Vec<Option<f64>>,
-    /// For the same half hours, the greatest slowdown of any region: its median divided by its
-    /// lower quartile of that day. About 1 is as usual. Empty without the parameter `latency`.
+    /// The largest slowdown in any region, for each half hour in `latency`. A region's slowdown is
+    /// its median response time divided by its 25th percentile for the day, so values near 1 are
+    /// normal. Empty unless the `latency` parameter is `true`.
     latency_change: Vec<Option<f64>>,
 }
 
-/// The fields `uptime` and `time` of a monitor's history.
+/// A monitor's uptime and the time it spent in each state.
 #[derive(Serialize, utoipa::ToSchema)]
 struct UptimeFigures {
     uptime: BTreeMap<i64, Option<f64>>,
     time: TimeByVerdict,
 }
 
-/// A day (UTC).
+/// Time spent in each state during one UTC day.
 #[derive(Serialize, utoipa::ToSchema)]
 #[schema(as = DayByVerdict)]
 struct DayView {
@@ -103,7 +108,7 @@ struct DayView {
     time: TimeByVerdict,
 }
 
-/// Returns the uptime of monitors, by day and for any time.
+/// Returns monitor uptime, both per day and for a custom time range.
 #[utoipa::path(get, path = "/history", tag = "monitors", operation_id = "get_history",
     params(HistoryQuery), responses((status = 200, body = HistoryView)))]
 async fn history(
@@ -115,6 +120,7 @@ async fn history(
     let mut tx = api.shared.store.read().await?;
     let now = tx.now().await?;
     let asked = query.times(now)?;
+
     let first = asked.first_day.min(asked.time.start).min(now - 365 * DAY_MS);
     let mut pasts = pasts::read(&mut tx, organisation, &ids, &(first..now)).await?;
     let since = uptime::watched_since(&mut tx, organisation, ids.clone()).await?;
@@ -124,6 +130,7 @@ async fn history(
             .into(),
         time: timeline.spent(asked.time.clone()).into(),
     };
+
     let specs = monitors::newest_specs(&mut tx, organisation, ids.clone()).await?;
     let (mut items, has_checks) = (Vec::new(), query.checks.unwrap_or(ids.len() == 1));
     for id in ids.into_iter().filter(|id| specs.contains_key(id)) {
@@ -138,6 +145,7 @@ async fn history(
             true => Some(charts::counts(&mut tx, (organisation, id), &asked.time, now).await?),
             false => None,
         };
+
         items.push(MonitorHistoryView {
             monitor: id.as_uuid(),
             watched_since: since.get(&id).copied().map(ApiTimestamp::from),
@@ -158,7 +166,7 @@ async fn history(
     Ok(Json(HistoryView { items }))
 }
 
-/// The times in the request.
+/// The validated time range of a history request.
 struct Asked {
     first_day: Timestamp,
     time: Range<Timestamp>,
@@ -193,7 +201,7 @@ fn days(timeline: &Timeline, first: Timestamp, now: Timestamp) -> Vec<DayView> {
     .collect()
 }
 
-/// Reads the parameter `monitor`. The ids are sorted.
+/// Parses the `monitor` query parameter into a sorted list of unique IDs.
 pub(super) fn monitor_ids(list: &str) -> Result<Vec<MonitorId>, Problem> {
     let ids: Result<Vec<MonitorId>, _> = list.split(',').map(|id| id.trim().parse()).collect();
     let mut ids = ids.ok().filter(|ids| ids.len() <= UPTIME_MONITORS).ok_or_else(|| {

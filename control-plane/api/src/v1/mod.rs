@@ -1,4 +1,4 @@
-//! Version 1 of the API. Each resource has a file or a folder.
+//! Version 1 of the REST API, with one module per resource.
 
 mod agents;
 mod api_tokens;
@@ -54,7 +54,7 @@ use super::Api;
 use utoipa_axum::router::OpenApiRouter;
 use utoipa_axum::routes;
 
-/// All routes.
+/// Returns all version 1 routes.
 pub(super) fn routes() -> OpenApiRouter<Api> {
     let v1 = OpenApiRouter::default()
         .merge(auth::router())
@@ -97,7 +97,9 @@ pub(super) fn routes() -> OpenApiRouter<Api> {
         .merge(status_posts::router())
         .merge(status_subscribers::router())
         .routes(routes!(openapi::document));
-    // Older scripts use these paths without the prefix. The document has them only with it.
+
+    // Also serve these routes without the prefix, for older scripts. Only the prefixed paths appear
+    // in the OpenAPI document.
     let (original, _) = auth::router().merge(monitors::router()).split_for_parts();
     OpenApiRouter::default().nest("/api/v1", v1).merge(original.into())
 }

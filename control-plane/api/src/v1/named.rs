@@ -1,4 +1,5 @@
-//! Reads filters of lists. An unknown name is an error, and does not lead to an empty list.
+//! Parses the filter parameters of list endpoints. Unknown names produce an error rather than an
+//! empty list.
 
 use crate::Problem;
 use hyperverge_control_core::ids::{MonitorId, OrganisationId};
@@ -6,7 +7,7 @@ use hyperverge_control_store::regions::{self, Region};
 use hyperverge_control_store::{Tx, monitors};
 use hyperverge_protocol::names::to_slug;
 
-/// Returns the value of one of these words.
+/// Parses an optional parameter by matching it case-insensitively against `choices`.
 pub(super) fn word<T: Copy>(
     field: &str,
     given: Option<&str>,
@@ -21,7 +22,7 @@ pub(super) fn word<T: Copy>(
     })
 }
 
-/// Finds the region with this name, also a retired one.
+/// Looks up a region by name, including retired regions.
 pub(super) async fn region(
     tx: &mut Tx,
     organisation: OrganisationId,
@@ -34,7 +35,7 @@ pub(super) async fn region(
     })
 }
 
-/// Finds the id of a monitor by its id or name. An id may also be that of a deleted monitor.
+/// Resolves a monitor name or ID to an ID. IDs of deleted monitors are accepted.
 pub(super) async fn monitor(
     tx: &mut Tx,
     organisation: OrganisationId,

@@ -1,4 +1,5 @@
-//! Objectives. The task `objectives` calculates their states.
+//! Endpoints for service level objectives (SLOs). SLO states are calculated by the `objectives`
+//! background task.
 
 use super::definition_routes::definition_routes;
 use super::definitions::{self, SpecChange};
@@ -20,17 +21,17 @@ use utoipa_axum::router::OpenApiRouter;
 
 definition_routes! {
     ObjectiveSpec => Objective at "/objectives", "/objectives/{id}";
-    /// Lists objectives with their error budgets, the oldest first.
+    /// Lists SLOs and their error budgets, oldest first.
     list_objectives,
-    /// Creates an objective. It also judges the time before it was created.
+    /// Creates an SLO, which applies retroactively to stored history.
     create_objective,
-    /// Returns an objective with its error budget.
+    /// Returns an SLO and its error budget.
     get_objective,
-    /// Replaces an objective. Fields that you leave out get their defaults.
+    /// Replaces an SLO. Omitted fields are reset to their defaults.
     replace_objective,
-    /// Replaces the fields of an objective that you send. `null` restores a default.
+    /// Updates the given fields of an SLO. `null` restores a field's default.
     change_objective,
-    /// Deletes an objective. Its incident resolves with a notification.
+    /// Deletes an SLO, resolving any open incident with a notification.
     delete_objective,
 }
 

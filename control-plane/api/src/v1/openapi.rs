@@ -1,4 +1,4 @@
-//! `GET /openapi.json`: this document.
+//! `GET /openapi.json`: serves the OpenAPI document.
 
 use crate::{Problem, openapi_text};
 use http::header::{CONTENT_TYPE, HeaderName};
@@ -6,7 +6,7 @@ use std::sync::OnceLock;
 
 static TEXT: OnceLock<String> = OnceLock::new();
 
-/// Returns the OpenAPI document of this version.
+/// Returns the OpenAPI document for the running server version.
 #[utoipa::path(get, path = "/openapi.json", tag = "about", operation_id = "openapi", security(()),
     responses((status = 200, body = Object)))]
 pub(super) async fn document() -> Result<([(HeaderName, &'static str); 1], String), Problem> {

@@ -17,7 +17,7 @@ pub(super) fn router() -> OpenApiRouter<Api> {
     OpenApiRouter::default().routes(routes!(change))
 }
 
-/// Changes the name of your organisation.
+/// Renames your organisation.
 #[utoipa::path(patch, path = "/organisation", tag = "people", operation_id = "change_organisation",
     request_body = OrganisationChange, responses((status = 200, body = Organisation)))]
 async fn change(
@@ -37,7 +37,9 @@ async fn change(
     if before.name == name {
         return Ok(Json(before));
     }
-    // A name must neither end the single sign-on of an organisation nor take it over.
+
+    // The SSO settings can select an organisation by name, so reject a rename that would change
+    // which organisation they select.
     let served = oidc::organisation(&mut tx, &settings.oidc).await?;
     organisations::rename(&mut tx, id, name).await?;
     if oidc::organisation(&mut tx, &settings.oidc).await? != served {
@@ -45,6 +47,7 @@ async fn change(
             "would change whom `[oidc] organisation` names; ask the operator to set it to the id";
         return Err(Problem::field("name", rule));
     }
+
     let after = Organisation { id: id.as_uuid(), name: name.to_owned() };
     let changes = Diff::between(&before, &after);
     resource::record(&mut tx, &caller, "changed", "organisation", &before, changes).await?;

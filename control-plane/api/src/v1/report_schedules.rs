@@ -1,4 +1,4 @@
-//! Schedules that mail reports. The task `report_mails` sends them.
+//! Endpoints for scheduled email reports. A background task sends the emails.
 
 use super::definition_routes::definition_routes;
 use super::definitions::{self, SpecChange};
@@ -23,17 +23,17 @@ use utoipa_axum::{router::OpenApiRouter, routes};
 
 definition_routes! {
     ScheduleSpec => ReportSchedule at "/report-schedules", "/report-schedules/{id}";
-    /// Lists the schedules that mail reports, the oldest first.
+    /// Lists report schedules, oldest first.
     list_report_schedules,
-    /// Creates a schedule. It mails its first report when the present period is over.
+    /// Creates a report schedule. The first report is emailed when the current period ends.
     create_report_schedule,
-    /// Returns a schedule with its newest mails.
+    /// Returns a report schedule and its most recent emails.
     get_report_schedule,
-    /// Replaces a schedule. Fields that you leave out get their defaults.
+    /// Replaces a report schedule. Omitted fields are reset to their defaults.
     replace_report_schedule,
-    /// Replaces the fields of a schedule that you send. `null` restores a default.
+    /// Updates the given fields of a report schedule. `null` restores a field's default.
     change_report_schedule,
-    /// Deletes a schedule. Mails that wait are not sent.
+    /// Deletes a report schedule and cancels its pending emails.
     delete_report_schedule,
 }
 
@@ -41,7 +41,7 @@ pub(super) fn router() -> OpenApiRouter<Api> {
     operations::router().routes(routes!(send))
 }
 
-/// Queues the report of the last period for all recipients. `state.mails` shows when it is sent.
+/// Queues the previous period's report for all recipients. Use `state.mails` to track delivery.
 #[utoipa::path(post, path = "/report-schedules/{id}/send", tag = "reports", operation_id = "send_report",
     params(("id" = Uuid, Path, description = "The schedule")), responses((status = 200, body = ReportSchedule)))]
 async fn send(
@@ -88,7 +88,8 @@ impl View for ReportSchedule {
         Ok(joined(row.spec.check(), unknown))
     }
 
-    /// A change that leaves the periods as they are must not skip a report that is overdue.
+    /// Reschedules the next report, but only if its period has changed, so that unrelated edits
+    /// don't skip an overdue report.
     async fn follow(
         at: &mut Context<'_>,
         before: Option<&Self::Row>,

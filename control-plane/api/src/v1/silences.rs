@@ -1,4 +1,4 @@
-//! Silences: they suppress notifications about a known problem.
+//! Endpoints for silences, which suppress notifications about a known problem.
 
 use super::suppressions::{self, Change, Extras, New, SuppressionView, SuppressionsQuery};
 use crate::caller::{Editor, Viewer};
@@ -39,23 +39,23 @@ impl SuppressionView for types::Silence {
     }
 }
 
-/// The fields to change. Others keep their values.
+/// The silence fields to update. Omitted fields are left unchanged.
 #[derive(Deserialize, utoipa::ToSchema)]
 #[serde(deny_unknown_fields)]
 struct SilenceChange {
-    /// The new end, which must be in the future. To end the silence now, use `DELETE`.
+    /// The new end time, which must be in the future. To end the silence immediately, use `DELETE`.
     ends_at: Option<ApiTimestamp>,
     #[schema(value_type = Option<inputs::Line>)]
     comment: Option<String>,
-    /// Cannot change. You can leave it out.
+    /// The monitors that the silence applies to. Optional, and cannot be changed.
     matchers: Option<types::Matchers>,
-    /// Cannot change. You can leave it out.
+    /// The silenced incident. Optional, and cannot be changed.
     incident_id: Option<Uuid>,
-    /// Cannot change. You can leave it out.
+    /// The start time. Optional, and cannot be changed.
     starts_at: Option<ApiTimestamp>,
 }
 
-/// Lists silences, the newest first. Ended ones are kept as long as results.
+/// Lists silences, newest first. Expired silences have the same retention period as check results.
 #[utoipa::path(get, path = "/silences", tag = "notification", operation_id = "list_silences",
     params(SuppressionsQuery), responses((status = 200, body = Page<types::Silence>)))]
 async fn list(
@@ -66,7 +66,8 @@ async fn list(
     suppressions::list(&api, caller, query).await
 }
 
-/// Creates a silence. It applies to waiting notifications at once.
+/// Creates a silence. The silence also applies immediately to notifications that are already
+/// pending.
 #[utoipa::path(post, path = "/silences", tag = "notification", operation_id = "create_silence",
     params(("Idempotency-Key" = Option<String>, Header, description = "The same key and body get the same answer for a day")),
     request_body = types::NewSilence, responses((status = 201, body = types::Silence)))]
@@ -99,7 +100,7 @@ async fn get(
     resource::get::<types::Silence>(&api, caller, id).await
 }
 
-/// Changes the end or the text of a silence that has not ended.
+/// Updates the end time or comment of a silence that has not yet ended.
 #[utoipa::path(patch, path = "/silences/{id}", tag = "notification", operation_id = "change_silence",
     params(("id" = Uuid, Path, description = "The silence"),
         ("If-Match" = Option<String>, Header, description = "The ETag that you read. The answer is 412 if it has changed")),
@@ -125,7 +126,8 @@ async fn patch(
     resource::change::<types::Silence>(&api, caller, id, &preconditions, (seen, change)).await
 }
 
-/// Ends a silence now. It stays in the list, to explain later why nobody was notified.
+/// Ends a silence immediately. The silence remains listed as a record of why notifications were
+/// suppressed.
 #[utoipa::path(delete, path = "/silences/{id}", tag = "notification", operation_id = "end_silence",
     params(("id" = Uuid, Path, description = "The silence"),
         ("If-Match" = Option<String>, Header, description = "The ETag that you read. The answer is 412 if it has changed")),

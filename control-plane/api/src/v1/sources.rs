@@ -1,4 +1,5 @@
-//! Sources: the origins of resources that files describe.
+//! Endpoints for sources. A source identifies the set of configuration files that manages a
+//! resource.
 
 use crate::caller::{Admin, Viewer};
 use crate::input::{JsonBody, Params};
@@ -17,7 +18,7 @@ pub(super) fn router() -> OpenApiRouter<Api> {
     OpenApiRouter::default().routes(routes!(list)).routes(routes!(rename))
 }
 
-/// Lists the sources that own resources, by name.
+/// Lists the sources that manage at least one resource, sorted by name.
 #[utoipa::path(get, path = "/sources", tag = "monitors", operation_id = "list_sources",
     params(PageQuery), responses((status = 200, body = Page<Source>)))]
 async fn list(
@@ -45,15 +46,17 @@ async fn rename(
 ) -> Result<Json<Source>, Problem> {
     let SourceRename { from, to } = body.read()?;
     let (from, to) = (name("from", &from)?, name("to", &to)?);
+
     let (_bulk, mut tx) = api.bulk_writes.begin(&api.shared.store).await?;
     let now = tx.now().await?;
     let known = sources::counted(&mut tx, caller.organisation, now).await?;
     let resources =
         *known.get(&from).ok_or_else(|| Problem::field("from", "must name a source"))?;
-    // A prune of either would then delete the resources of the other.
+    // Don't merge two sources, because pruning either one would then delete the other's resources.
     if known.contains_key(&to) {
         return Err(Problem::taken("to", "is the name of a source"));
     }
+
     sources::rename(&mut tx, caller.organisation, &from, &to).await?;
     let changes = Diff::between(&Field::Name(&from), &Field::Name(&to));
     let act = Act { action: "changed", kind: "source", id: to.clone(), name: &to, changes };
@@ -62,7 +65,7 @@ async fn rename(
     Ok(Json(Source { name: to, resources }))
 }
 
-/// The name of a source, as a request gives it in `field`.
+/// Trims and validates a source name, reporting any error against `field`.
 pub(super) fn name(field: &str, given: &str) -> Result<String, Problem> {
     let name = given.trim();
     match (1..=SOURCE_CHARS).contains(&name.chars().count()) && !name.contains(char::is_control) {

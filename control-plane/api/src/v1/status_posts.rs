@@ -1,4 +1,4 @@
-//! Posts on status pages, about incidents and planned work.
+//! Endpoints for status page posts, which announce incidents and scheduled maintenance.
 
 use crate::caller::{Editor, Viewer};
 use crate::create::CreateRequest;
@@ -34,7 +34,7 @@ pub(super) fn router() -> OpenApiRouter<Api> {
         .routes(routes!(update))
 }
 
-/// The fields to change. Others keep their values.
+/// The post fields to update. Omitted fields are left unchanged.
 #[derive(Deserialize, utoipa::ToSchema)]
 #[serde(deny_unknown_fields)]
 pub(crate) struct StatusPostChange {
@@ -44,26 +44,27 @@ pub(crate) struct StatusPostChange {
     parts: Option<Vec<String>>,
     starts_at: Option<ApiTimestamp>,
     ends_at: Option<ApiTimestamp>,
-    /// Replaces the whole list.
+    /// Replaces all of the post's updates.
     #[schema(max_items = 200)]
     updates: Option<Vec<types::NewStatusUpdate>>,
 }
 
-/// The page and the filter of the list.
+/// Pagination and filter parameters.
 #[derive(Deserialize, utoipa::IntoParams)]
 #[serde(deny_unknown_fields)]
 #[into_params(parameter_in = Query)]
 struct PostsQuery {
-    /// The number of items on a page, 1 to 200.
+    /// Maximum number of items per page, from 1 to 200.
     #[param(default = 50, minimum = 1, maximum = 200)]
     limit: Option<i64>,
-    /// The `next_cursor` of the previous page. Leave it out to get the first page.
+    /// The `next_cursor` from the previous page. Omit to get the first page.
     cursor: Option<String>,
-    /// Lists only the posts that were written from this incident.
+    /// Only include posts created from this incident.
     incident_id: Option<Uuid>,
 }
 
-/// The start and the parts of a post that names neither.
+/// Returns the default start time and affected components for a new post, based on its incident if
+/// it has one.
 async fn defaults(
     at: &mut Context<'_>,
     page: &StatusPage,
@@ -73,6 +74,7 @@ async fn defaults(
     let Some(incident) = incidents::get(at.tx, at.caller.organisation, id).await? else {
         return Err(Problem::field("incident_id", "names an incident that does not exist"));
     };
+
     let mut named =
         monitors::ids_of(at.tx, at.caller.organisation, Vec::from_iter(page.monitors())).await?;
     named.retain(|_, id| id.to_string() == incident.subject_id);
@@ -83,9 +85,9 @@ async fn defaults(
 }
 
 fn updates(bodies: Vec<types::NewStatusUpdate>, now: Timestamp) -> Vec<Update> {
-    let at = |body: &types::NewStatusUpdate| body.at.map_or(now, Timestamp::from);
+    let timestamp = |new: &types::NewStatusUpdate| new.at.map_or(now, Timestamp::from);
     let update = |body: types::NewStatusUpdate| Update {
-        at: at(&body),
+        at: timestamp(&body),
         state: body.state,
         text: body.text,
         cancelled: body.cancelled,
@@ -95,7 +97,7 @@ fn updates(bodies: Vec<types::NewStatusUpdate>, now: Timestamp) -> Vec<Update> {
     updates
 }
 
-/// Notifies the subscribers of the page of an update, unless it is old.
+/// Queues a notification to the page's subscribers, unless the update is too old to announce.
 async fn tell_subscribers(
     at: &mut Context<'_>,
     row: &StoredPost,
@@ -127,6 +129,7 @@ impl View for types::StatusPost {
         let Some((_, page)) = page else {
             return Err(Problem::field("page", "names a status page that does not exist"));
         };
+
         let now = at.now;
         let (starts_at, parts) =
             defaults(at, &page.page, new.incident_id.map(IncidentId::from_uuid)).await?;
@@ -141,6 +144,7 @@ impl View for types::StatusPost {
             from_window: false,
         }
         .normalised();
+
         let said_at = post.changed_at();
         let row = StoredPost {
             page_id: page.id,
@@ -181,7 +185,9 @@ impl View for types::StatusPost {
         let is_there = |name: &String| {
             page.as_ref().is_some_and(|page| page.page.parts().any(|part| part.name == *name))
         };
-        // A post can be ended after its part was renamed or removed.
+
+        // Allow components that the post already lists, so that it can still be resolved after a
+        // component is renamed or removed.
         let stored = STATUS_POSTS.get(at.tx, at.caller.organisation, row.post.id).await?;
         let kept = stored.map(|stored| stored.post.parts).unwrap_or_default();
         for (place, name) in row.post.parts.iter().enumerate() {
@@ -198,6 +204,7 @@ impl View for types::StatusPost {
         let pages = STATUS_PAGES.list(at.tx, organisation, None, limits::STATUS_PAGES, Vec::new());
         let names: BTreeMap<StatusPageId, String> =
             pages.await?.into_iter().map(|page| (page.id, page.page.name)).collect();
+
         let update = |Update { at, state, text, cancelled }| types::StatusUpdate {
             cancelled,
             at: ApiTimestamp::from(at),
@@ -227,7 +234,7 @@ impl View for types::StatusPost {
     }
 }
 
-/// Lists posts of all status pages, the newest first.
+/// Lists posts across all status pages, newest first.
 #[utoipa::path(get, path = "/status-posts", tag = "status pages", operation_id = "list_status_posts",
     params(PostsQuery), responses((status = 200, body = Page<types::StatusPost>)))]
 async fn list(
@@ -239,7 +246,7 @@ async fn list(
     resource::list(&api, caller, &page, |_| params![query.incident_id]).await
 }
 
-/// Creates a post on a status page. It does not change when an incident does.
+/// Creates a status page post. Posts are not updated automatically when their incident changes.
 #[utoipa::path(post, path = "/status-posts", tag = "status pages", operation_id = "create_status_post",
     params(("Idempotency-Key" = Option<String>, Header, description = "The same key and body get the same answer for a day")),
     request_body = types::NewStatusPost, responses((status = 201, body = types::StatusPost)))]
@@ -257,7 +264,7 @@ async fn create(
     Ok(response)
 }
 
-/// Returns a post.
+/// Returns a status page post.
 #[utoipa::path(get, path = "/status-posts/{id}", tag = "status pages", operation_id = "get_status_post",
     params(("id" = Uuid, Path, description = "The post")),
     responses((status = 200, body = types::StatusPost, headers(("ETag" = String, description = "For If-Match and If-None-Match")))))]
@@ -269,7 +276,7 @@ async fn get(
     resource::get::<types::StatusPost>(&api, caller, id).await
 }
 
-/// Changes a post. Subscribers are not notified. To announce news, add an update.
+/// Edits a post without notifying subscribers. To notify them, add an update instead.
 #[utoipa::path(patch, path = "/status-posts/{id}", tag = "status pages", operation_id = "change_status_post",
     params(("id" = Uuid, Path, description = "The post"),
         ("If-Match" = Option<String>, Header, description = "The ETag that you read. The answer is 412 if it has changed")),
@@ -288,8 +295,8 @@ async fn patch(
     Ok(response)
 }
 
-/// Adds an update to a post, and notifies subscribers. The state `over` moves the post to the past
-/// ones. With `cancelled`, it cancels planned work.
+/// Adds an update to a post and notifies subscribers. An update with the state `over` resolves the
+/// post and moves it to the page's history. Set `cancelled` to cancel scheduled maintenance.
 #[utoipa::path(post, path = "/status-posts/{id}/updates", tag = "status pages", operation_id = "add_status_update",
     params(("id" = Uuid, Path, description = "The post")),
     request_body = types::NewStatusUpdate, responses((status = 200, body = types::StatusPost)))]
@@ -303,6 +310,7 @@ async fn update(
     let mut tx = api.shared.store.begin().await?;
     let row = STATUS_POSTS.lock(&mut tx, caller.organisation, id).await?;
     let row = row.ok_or_else(|| Problem::not_found(types::StatusPost::NAME))?;
+
     let now = tx.now().await?;
     let update =
         Update { at: now, state: new.state, text: new.text.clone(), cancelled: new.cancelled };
@@ -310,6 +318,7 @@ async fn update(
     if !problems.is_empty() {
         return Err(Problem::invalid(problems));
     }
+
     let earlier = row.post.updates.iter().map(|update| types::NewStatusUpdate {
         at: Some(ApiTimestamp::from(update.at)),
         state: update.state,
@@ -325,17 +334,19 @@ async fn update(
         ends_at: None,
         updates: Some(earlier.chain([new]).collect()),
     };
+
     let mut at = Context { tx: &mut tx, caller, now };
     let (row, _) =
         resource::revise::<types::StatusPost>(&mut at, row, Draft { value, problems }).await?;
     tell_subscribers(&mut at, &row, said_at).await?;
     tx.commit().await?;
+
     api.shared.status_pages.outdate();
     api.shared.wake.tell_subscribers();
     resource::get::<types::StatusPost>(&api, caller, row.post.id).await
 }
 
-/// Deletes a post.
+/// Deletes a status page post.
 #[utoipa::path(delete, path = "/status-posts/{id}", tag = "status pages", operation_id = "delete_status_post",
     params(("id" = Uuid, Path, description = "The post"),
         ("If-Match" = Option<String>, Header, description = "The ETag that you read. The answer is 412 if it has changed")),

@@ -1,4 +1,4 @@
-//! The subscribers of status pages.
+//! Endpoints for listing and removing status page subscribers.
 
 use crate::caller::Editor;
 use crate::input::{Id, Params};
@@ -16,7 +16,7 @@ pub(super) fn router() -> OpenApiRouter<Api> {
     OpenApiRouter::default().routes(routes!(list)).routes(routes!(delete))
 }
 
-/// Lists subscribers of all status pages, the oldest first.
+/// Lists subscribers across all status pages, oldest first.
 #[utoipa::path(get, path = "/status-subscribers", tag = "status pages", operation_id = "list_status_subscribers",
     params(PageQuery), responses((status = 200, body = Page<types::StatusSubscriber>)))]
 async fn list(
@@ -39,7 +39,7 @@ async fn list(
     }))
 }
 
-/// Ends a subscription.
+/// Removes a subscriber from a status page.
 #[utoipa::path(delete, path = "/status-subscribers/{id}", tag = "status pages", operation_id = "delete_status_subscriber",
     params(("id" = Uuid, Path, description = "The subscriber")), responses((status = 204)))]
 async fn delete(
@@ -52,7 +52,7 @@ async fn delete(
     if !status_subscribers::remove(&mut tx, caller.organisation, id).await? {
         return Err(Problem::not_found(NAME));
     }
-    // The audit log does not store the address.
+    // Leave the name empty to keep the subscriber's address out of the audit log.
     audit::note(&mut tx, &caller, "deleted", ("status-subscriber", id, "")).await?;
     tx.commit().await?;
     Ok(StatusCode::NO_CONTENT)

@@ -1,4 +1,5 @@
-//! The common part of silences and maintenance windows. Only the name of their text differs.
+//! Shared implementation of silences and maintenance windows. The `text` field holds a silence's
+//! comment or a window's name.
 
 use crate::page::{PageQuery, Paged};
 use crate::precondition::{IfMatch, digest, etag_in_state, with_source};
@@ -37,30 +38,31 @@ fn show_repeats(repeats: Repeats) -> types::Repeats {
     }
 }
 
-/// The first time of one that is created at `now`.
+/// Returns the first active period of a suppression created at `now`.
 pub(super) fn first_time(new: &New, repeats: Option<&Repeats>, now: Timestamp) -> Range<Timestamp> {
     let asked = new.starts_at.map_or(now, Timestamp::from)..Timestamp::from(new.ends_at);
     let first = repeats.filter(|_| !asked.is_empty()).and_then(|it| it.first(&asked, now));
-    // A start in the past would also cover notifications that were sent already.
+    // Clamp the start to `now`, so that the suppression doesn't cover notifications that were
+    // already sent.
     first.unwrap_or(asked.start.max(now)..asked.end)
 }
 
-/// The page and the filter of both lists.
+/// Pagination and filter parameters.
 #[derive(Debug, Deserialize, utoipa::IntoParams)]
 #[serde(deny_unknown_fields)]
 #[into_params(parameter_in = Query)]
 pub(super) struct SuppressionsQuery {
-    /// The number of items on a page, 1 to 200.
+    /// Maximum number of items per page, from 1 to 200.
     #[param(default = 50, minimum = 1, maximum = 200)]
     limit: Option<i64>,
-    /// The `next_cursor` of the previous page. Leave it out to get the first page.
+    /// The `next_cursor` from the previous page. Omit to get the first page.
     cursor: Option<String>,
-    /// `true` lists only active ones, and `false` only the others. A window that repeats counts as
-    /// active from its first start to its last end.
+    /// Set to `true` to list only active items, or `false` to list only inactive items. A recurring
+    /// window counts as active from the start of its first occurrence to the end of its last.
     active: Option<bool>,
 }
 
-/// The body of a request that creates one.
+/// A request to create a silence or maintenance window.
 pub(crate) struct New {
     pub text: String,
     pub matchers: types::Matchers,
@@ -70,26 +72,27 @@ pub(crate) struct New {
     pub repeats: Option<types::Repeats>,
 }
 
-/// The body of a request that changes one.
+/// A request to update a silence or maintenance window.
 pub(crate) struct Change {
     pub text: Option<String>,
     pub matchers: Option<types::Matchers>,
     pub incident_id: Option<IncidentId>,
-    /// A file may change `matchers.monitors`, because a rename must not block it.
+    /// Whether the update comes from a configuration file. Files may change `matchers.monitors`, so
+    /// that they can still be applied after a monitor is renamed.
     pub is_from_file: bool,
     pub starts_at: Option<ApiTimestamp>,
     pub ends_at: Option<ApiTimestamp>,
     pub repeats: Option<types::Repeats>,
 }
 
-/// The fields that only one kind has.
+/// Response fields that apply only to silences or only to maintenance windows.
 pub(super) struct Extras {
     pub(super) incident_id: Option<IncidentId>,
     pub(super) repeats: Option<types::Repeats>,
     pub(super) next_starts_at: Option<ApiTimestamp>,
 }
 
-/// The answer of one kind.
+/// The API representation of a silence or maintenance window.
 pub(super) trait SuppressionView: Auditable + Serialize + Send + Sync {
     const KIND: SuppressionKind;
 
@@ -122,17 +125,22 @@ impl<V: SuppressionView> View for V {
         let (caller, now) = (at.caller, at.now);
         let repeats = new.repeats.clone().map(Repeats::from);
         let first = first_time(&new, repeats.as_ref(), now);
+
         let mut matchers = read_matchers(new.matchers);
         if let Some(id) = new.incident_id {
             let unknown = || Problem::field("incident_id", "must be the id of an incident");
             let incident =
                 incidents::get(at.tx, caller.organisation, id).await?.ok_or_else(unknown)?;
-            // An outage after a warning is another incident of the monitor.
-            if let Some(id) = incident.monitor_id().filter(|_| matchers.is_empty()) {
+            // Match the incident's monitor too, because a warning that escalates to an outage opens
+            // a new incident.
+            if let Some(id) = incident.monitor_id()
+                && matchers.is_empty()
+            {
                 let monitor = monitors::get(at.tx, caller.organisation, id).await?;
                 matchers.monitors.extend(monitor.map(|monitor| monitor.spec.name));
             }
         }
+
         for monitor in matchers.monitors.iter_mut().take(SUPPRESSION_MONITORS) {
             if let Ok(id) = monitor.parse()
                 && let Some(known) = monitors::get(at.tx, caller.organisation, id).await?
@@ -140,6 +148,7 @@ impl<V: SuppressionView> View for V {
                 *monitor = known.spec.name;
             }
         }
+
         let suppression = Suppression {
             id: hyperverge_control_base::clock::new_id(),
             kind: V::KIND,
@@ -165,13 +174,17 @@ impl<V: SuppressionView> View for V {
         change: Change,
         now: Timestamp,
     ) -> Result<Vec<FieldProblem>, Problem> {
-        // It must not change any more, because `explain` shows what was active in the past.
+        // Expired suppressions are immutable, because the `explain` endpoints rely on them as a
+        // historical record.
         if row.over_at() <= now {
             return Err(Problem::conflict("it has ended, so it cannot change; create a new one"));
         }
-        if let Some(sent) = change.matchers.as_ref().filter(|_| change.is_from_file) {
-            row.set_monitors(sent.monitors.clone(), now);
+        if change.is_from_file
+            && let Some(requested) = &change.matchers
+        {
+            row.set_monitors(requested.monitors.clone(), now);
         }
+
         let present = &mut row.suppression;
         let matchers = change.matchers.is_some_and(|sent| read_matchers(sent) != present.matchers);
         let starts_at =
@@ -179,6 +192,7 @@ impl<V: SuppressionView> View for V {
         if let Some(text) = change.text {
             present.text = text;
         }
+
         let (mut ends_at, mut repeats) = (false, false);
         match (&mut row.repeats, change.repeats.map(Repeats::from)) {
             (Some(present), Some(sent)) => {
@@ -195,6 +209,7 @@ impl<V: SuppressionView> View for V {
             Some(sent) => present.ends_at = Timestamp::from(sent),
             None => {}
         }
+
         let fields = [
             ("matchers", matchers),
             ("incident_id", change.incident_id.is_some_and(|id| Some(id) != present.incident_id)),
@@ -213,7 +228,7 @@ impl<V: SuppressionView> View for V {
     ) -> Result<Vec<FieldProblem>, StoreError> {
         let one = &row.suppression;
         let Some(repeats) = &row.repeats else { return Ok(one.check(at.now)) };
-        // The first time of a repeating window may be in the past.
+        // A recurring window's first occurrence is allowed to be in the past.
         let mut problems = one.check(at.now.min(one.starts_at));
         problems.extend(repeats.check(&(one.starts_at..one.ends_at)));
         if row.over_at() <= at.now {
@@ -235,6 +250,7 @@ impl<V: SuppressionView> View for V {
         let known = monitors::ids_of(at.tx, at.caller.organisation, named).await?;
         let owners = at.owners("MaintenanceWindow", &rows).await?;
         let is_unknown = |name: &&String| *name != ANY && !known.contains_key(*name);
+
         let show = |row: StoredSuppression| {
             let soon = at.now..at.now + NEXT_WITHIN_MS;
             let next = row.times(&soon).into_iter().find(|time| time.end > at.now);
@@ -291,7 +307,7 @@ pub(super) async fn list<V: SuppressionView>(
     resource::list(api, caller, &page, |now| params![query.active, now]).await
 }
 
-/// Ends one now. Does nothing if it has ended.
+/// Expires a suppression immediately. Does nothing if it has already expired.
 pub(super) async fn end<V: SuppressionView>(
     api: &Api,
     caller: Caller,
@@ -307,7 +323,7 @@ pub(super) async fn end<V: SuppressionView>(
     Ok(StatusCode::NO_CONTENT)
 }
 
-/// Ends a locked one now. Returns false if it had ended already.
+/// Expires a suppression that the caller has locked. Returns `false` if it had already expired.
 pub(super) async fn end_row<V: SuppressionView>(
     tx: &mut Tx,
     caller: Caller,

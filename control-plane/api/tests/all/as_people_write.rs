@@ -1,4 +1,5 @@
-//! Clients send back what they read, and people write one thing in several forms.
+//! Tests for lenient input handling: resubmitting responses as requests, and alternative formats
+//! for the same value.
 
 use http::Method;
 use hyperverge_control_api::Timestamp as ApiTimestamp;
@@ -8,7 +9,7 @@ use hyperverge_test_fixtures::app::App;
 use hyperverge_test_servers::back_ends::on_both;
 use serde_json::{Value, json};
 
-/// Makes one of each kind that can be changed, and says its path.
+/// Creates one resource of each editable kind and returns their API paths.
 async fn things(app: &App, token: &str) -> Vec<String> {
     let matchers = json!({ "monitors": ["*"] });
     let ends_at = ApiTimestamp::from(clock::wall_ms() + TimeDelta::from_hours(1));
@@ -42,14 +43,17 @@ async fn what_get_answers_can_be_sent_back() {
             let read = app.get(&path, &token).await.expect(200).json();
             let again = send(&read).await.expect(200).json();
             assert_eq!(again["name"], read["name"], "{method} {path}");
+
             let mut other = again.clone();
             other["id"] = json!("0190163d-8694-739b-aea5-966c26f8ad91");
             send(&other).await.expect(422).names("id");
+
             let mut stale = again.clone();
             stale["revision"] = json!(again["revision"].as_i64().unwrap() + 1);
             send(&stale).await.expect(412);
         }
-        // A copy needs only another name.
+
+        // A response can also be used to create a copy, as long as the name is changed.
         let mut copy = read;
         if copy["name"].is_string() {
             copy["name"] = json!("copy");
@@ -105,6 +109,7 @@ async fn forms_that_people_write_mean_what_they_say() {
         let made = app.post("/monitors", &token, body).await.expect(201).json();
         assert_eq!(made.pointer(place), Some(&meant), "{place} {written}");
     }
+
     let old = json!({ "name": "old", "url": "https://example.com/", "interval": 60 });
     let made = app.post("/monitors", &token, old).await.expect(201).json();
     assert_eq!(
@@ -136,6 +141,7 @@ async fn every_fault_of_a_request_is_named_in_one_answer() {
         "http": { "redirects": 11, "method": "BREW" }, "regions": ["mars"], "notify": ["nobody"],
         "expect": { "latency": 300 },
     });
+
     let answer = app.post("/monitors", &token, body).await.expect(422);
     let problem = answer.json();
     let mut fields: Vec<_> = problem["errors"]
@@ -159,6 +165,7 @@ async fn every_fault_of_a_request_is_named_in_one_answer() {
             "timeout"
         ]
     );
+
     let query = app.get("/monitors?limit=many&page=2", &token).await.expect(422);
     query.names("limit").names("page");
 }
@@ -186,7 +193,8 @@ async fn other_forms_mean_the_same() {
         let silence = app.post("/api/v1/silences", &token, silence).await.expect(201).json();
         assert_eq!(silence["matchers"]["monitors"], json!(["my-website"]));
 
-        // A text with the character U+0000 cannot be in a database, and names nothing.
+        // Strings containing U+0000 can't be stored in the database, so they never match an
+        // existing name.
         app.get("/monitors?region=%00", &token).await.expect(422);
         let nul = json!({ "name": "a", "target": "https://a.example/", "regions": ["\0"] });
         app.post("/monitors", &token, nul).await.expect(422).names("regions[0]");

@@ -48,7 +48,8 @@ async fn enrolment_token_is_audited_without_its_install_command() {
         settings.server.agent_packages = packages.path().display().to_string();
         settings.server.public_url = "https://monitor.example.com".to_owned();
         owner.app.shared.change_settings(settings);
-        // The trigger that scrubs the entries of older replicas would hide a regression here.
+        // Drop the trigger that scrubs entries written by older replicas, because it would mask a
+        // regression.
         let mut tx = owner.app.shared.store.begin().await.unwrap();
         let drop_trigger = match tx.dialect() {
             Dialect::Sqlite => "DROP TRIGGER audit_log_scrub_install_line",

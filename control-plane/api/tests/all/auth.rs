@@ -1,4 +1,4 @@
-//! Registering, signing in, staying signed in, and being signed out.
+//! Tests for registration, sign-in, token refresh and sign-out.
 
 use hyperverge_control_core::ids::{OrganisationId, UserId};
 use hyperverge_control_core::people::Role;

@@ -1,4 +1,4 @@
-//! A policy tried on what is stored: what may be asked, and what the answer holds.
+//! Tests for backtests, which replay stored results against a proposed alerting policy.
 
 use hyperverge_control_store::Store;
 use hyperverge_test_fixtures::app::App;

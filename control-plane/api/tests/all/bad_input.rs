@@ -1,9 +1,9 @@
-//! Bad input: each refusal names the field and the rule, and stores nothing.
+//! Tests that invalid input is rejected with a field-specific error, and that nothing is stored.
 
 use hyperverge_test_fixtures::app::App;
 use serde_json::{Value, json};
 
-/// A good monitor with `changes` laid over it.
+/// Returns a valid monitor definition with `overrides` applied.
 fn with(changes: Value) -> Value {
     let mut spec = json!({ "name": "checkout", "target": "https://example.com/" });
     for (name, value) in changes.as_object().unwrap() {
@@ -19,6 +19,7 @@ async fn a_monitor_that_breaks_a_rule_is_refused_by_field() {
     for name in ["eu-west", "us-east"] {
         app.post("/api/v1/regions", &token, json!({ "name": name })).await.expect(201);
     }
+
     let many: Vec<String> = (0..65).map(|n| format!("r{n}")).collect();
     let cases = [
         ("timeuot", json!({ "timeuot": "5s" })),
@@ -51,12 +52,14 @@ async fn a_monitor_that_breaks_a_rule_is_refused_by_field() {
         ("expect.status[0]", json!({ "expect": { "status": ["6xx"] } })),
         ("policy.fail_after", json!({ "policy": { "fail_after": 0 } })),
     ];
+
     for (field, changes) in cases {
         let answer = app.post("/monitors", &token, with(changes.clone())).await;
         assert_eq!(answer.status, 422, "{changes}: {answer:?}");
         answer.names(field);
     }
     app.post("/monitors", &token, json!({ "name": "a" })).await.expect(422).names("target");
+
     let list = app.get("/monitors", &token).await.expect(200).json();
     assert_eq!(list["items"], json!([]));
 }

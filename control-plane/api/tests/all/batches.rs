@@ -1,4 +1,4 @@
-//! `apply` creates and prunes more monitors than one batch has.
+//! Tests for `apply` requests that create and prune monitors across multiple batches.
 
 use hyperverge_test_fixtures::app::App;
 use serde_json::{Value, json};

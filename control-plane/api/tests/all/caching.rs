@@ -1,4 +1,4 @@
-//! What a client keeps, and how it learns that this has changed.
+//! Tests for ETags, conditional requests and cache headers.
 
 use axum::body::Body;
 use http::{Method, Request};
@@ -21,6 +21,7 @@ async fn what_has_not_changed_is_not_sent_again() {
     let made = app.post("/monitors", &token, body).await.expect(201);
     assert_eq!(made.headers["cache-control"], "no-store");
     let path = made.headers["location"].to_str().unwrap();
+
     for path in [path, "/monitors", "/api/v1/overview", "/api/v1/regions"] {
         let first = app.get(path, &token).await.expect(200);
         let tag = first.headers["etag"].to_str().unwrap();
@@ -34,6 +35,7 @@ async fn what_has_not_changed_is_not_sent_again() {
         assert_eq!(first.headers["cache-control"], "private, no-cache");
         read(&app, path, &token, "\"x\"").await.expect(200);
     }
+
     let list = app.get("/monitors", &token).await.headers["etag"].clone();
     app.call(Method::PATCH, path, &token, json!({ "interval": "30s" })).await.expect(200);
     read(&app, "/monitors", &token, list.to_str().unwrap()).await.expect(200);
@@ -48,15 +50,18 @@ async fn a_new_verdict_is_sent_though_the_revision_is_the_same() {
     let body = json!({ "name": "a", "target": "https://example.com/" });
     let made = app.post("/monitors", &token, body).await.expect(201);
     let path = made.headers["location"].to_str().unwrap();
+
     let mut tx = app.shared.store.begin().await.unwrap();
     let sql = "UPDATE monitor_states SET verdict = 'down', scope = 'global'
         WHERE organisation_id = $1";
     tx.execute(sql, params![organisation]).await.unwrap();
     tx.commit().await.unwrap();
+
     let down = read(&app, path, &token, "\"1\"").await.expect(200);
     assert_eq!(down.json()["state"]["verdict"], "down");
     let tag = down.headers["etag"].to_str().unwrap();
     read(&app, path, &token, tag).await.expect(304);
+
     let request = Request::patch(path)
         .header("authorization", format!("Bearer {token}"))
         .header("content-type", "application/json")
@@ -80,6 +85,7 @@ async fn a_revision_needs_no_quotes_and_what_is_none_says_what_to_send() {
         let body = json!({ "interval": interval }).to_string();
         app.send(request.body(Body::from(body)).unwrap()).await
     };
+
     change("1", "30s").await.expect(200);
     change("W/\"2\"", "40s").await.expect(200);
     assert_eq!(change("1", "50s").await.expect(412).json()["detail"], "the present revision is 3");

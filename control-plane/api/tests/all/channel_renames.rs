@@ -1,4 +1,4 @@
-//! References follow a renamed channel.
+//! Tests that references to a channel are updated when it is renamed.
 
 use http::Method;
 use hyperverge_test_fixtures::editor::{Editor, id};
@@ -59,6 +59,7 @@ async fn files_rename_a_channel_in_use_and_apply_again() {
         let by_hand = editor.monitor("by-hand", json!({ "notify": ["old"] })).await;
         let channel = async || editor.get("/api/v1/channels").await["items"][0]["id"].clone();
         let before = channel().await;
+
         editor.apply(files("new")).await;
         assert_eq!(channel().await, before);
         assert_eq!(editor.get(&by_hand).await["notify"], json!(["new"]));

@@ -1,4 +1,4 @@
-//! Channels and dead letters.
+//! Tests for the notification channel and dead letter endpoints.
 
 use http::Method;
 use hyperverge_control_store::deliveries::{self};
@@ -20,11 +20,13 @@ async fn a_webhook_shows_its_secret_once() {
     let secret = made["secret"].as_str().unwrap();
     assert!(secret.starts_with("whsec_") && secret.len() == 6 + 44, "{secret}");
     assert_eq!((&made["default"], &made["enabled"]), (&json!(true), &json!(true)));
+
     let path = format!("/api/v1/channels/{}", made["id"].as_str().unwrap());
     for answer in [app.get(&path, &owner).await, app.get("/api/v1/channels", &owner).await] {
         let text = answer.expect(200).text;
         assert!(text.contains("https://example.com/hook") && !text.contains("whsec_"), "{text}");
     }
+
     let rotated = app.post(&format!("{path}/rotate-secret"), &owner, Value::Null).await;
     let rotated = rotated.expect(200).json()["secret"].as_str().unwrap().to_owned();
     assert!(rotated.starts_with("whsec_") && rotated != secret);
@@ -97,6 +99,7 @@ async fn bad_channels_are_refused_by_field_and_leave_nothing() {
     ] {
         app.post("/api/v1/channels", &owner, body).await.expect(422).names(field);
     }
+
     let both = json!({ "name": "a/b", "kind": "email", "config": { "to": ["x"] } });
     app.post("/api/v1/channels", &owner, both)
         .await
@@ -104,6 +107,7 @@ async fn bad_channels_are_refused_by_field_and_leave_nothing() {
         .names("name")
         .names("config.to[0]");
     assert_eq!(app.get("/api/v1/channels", &owner).await.json()["items"], json!([]));
+
     app.post("/api/v1/channels", &owner, webhook("on-call")).await.expect(201);
     app.post("/api/v1/channels", &owner, webhook("on-call")).await.expect(409).names("name");
 }
@@ -115,6 +119,7 @@ async fn a_channel_changes_by_what_is_named() {
     let made = app.post("/api/v1/channels", &owner, webhook("on-call")).await.json();
     let path = format!("/api/v1/channels/{}", made["id"].as_str().unwrap());
     let patch = async |body| app.call(Method::PATCH, &path, &owner, body).await;
+
     let changed = patch(json!({ "enabled": false, "default": false })).await.expect(200);
     assert_eq!(changed.headers["etag"], "\"2\"");
     let changed = changed.json();
@@ -122,6 +127,7 @@ async fn a_channel_changes_by_what_is_named() {
     assert_eq!(changed["config"]["url"], "https://example.com/hook");
     let changed = patch(json!({ "enabled": true, "name": "renamed" })).await.expect(200).json();
     assert_eq!((&changed["enabled"], &changed["name"]), (&json!(true), &json!("renamed")));
+
     patch(json!({ "config": { "url": "gopher://x" } })).await.expect(422).names("config.url");
     patch(json!({ "kind": "email" })).await.expect(422).names("kind");
     let stale = http::Request::patch(&path)
@@ -144,11 +150,13 @@ async fn a_channel_that_monitors_name_stays() {
     let label = json!({ "name": "other", "target": "https://example.com/",
         "labels": { "team": "on-call" } });
     app.post("/api/v1/monitors", &owner, label).await.expect(201);
+
     let refused = app.call(Method::DELETE, &path, &owner, Value::Null).await.expect(409).json();
     let detail = refused["detail"].as_str().unwrap();
     assert!(detail.ends_with(": shop"), "{detail}");
     app.call(Method::PATCH, &path, &owner, json!({ "name": "x" })).await.expect(200);
     app.call(Method::DELETE, &path, &owner, Value::Null).await.expect(409);
+
     let monitor = format!("/api/v1/monitors/{}", monitor["id"].as_str().unwrap());
     app.call(Method::DELETE, &monitor, &owner, Value::Null).await.expect(204);
     app.call(Method::DELETE, &path, &owner, Value::Null).await.expect(204);
@@ -179,6 +187,7 @@ async fn dead_letters_are_replayed_or_discarded_once() {
     for _ in 0..3 {
         letters.push(dead_letter(&app, organisation, channel).await.to_string());
     }
+
     let listed = app.get("/api/v1/dead-letters?limit=2", &owner).await.expect(200).json();
     assert_eq!(listed["items"].as_array().unwrap().len(), 2);
     let first = &listed["items"][0];
@@ -211,11 +220,13 @@ async fn a_letter_of_a_disabled_channel_waits_until_it_is_enabled() {
     let channel = made["id"].as_str().unwrap();
     let letter = dead_letter(&app, organisation, channel).await;
     let path = format!("/api/v1/channels/{channel}");
+
     app.call(Method::PATCH, &path, &owner, json!({ "enabled": false })).await.expect(200);
     let replay = format!("/api/v1/dead-letters/{letter}/replay");
     app.post(&replay, &owner, Value::Null).await.expect(409);
     app.call(Method::PATCH, &path, &owner, json!({ "enabled": true })).await.expect(200);
     app.post(&replay, &owner, Value::Null).await.expect(200);
+
     app.call(Method::DELETE, &path, &owner, Value::Null).await.expect(204);
     let mut tx = app.shared.store.read().await.unwrap();
     let ended = deliveries::get(&mut tx, organisation, letter).await.unwrap().unwrap();
@@ -259,11 +270,13 @@ async fn dead_letters_go_again_all_at_once_but_for_disabled_channels() {
         dead_letter(&app, organisation, id).await;
         dead_letter(&app, organisation, id).await;
     }
+
     let replay = async |body| app.post("/api/v1/dead-letters/replay", &owner, body).await;
     replay(json!({ "channel": "three" })).await.expect(422).names("channel");
     let past = replay(json!({ "to": "2020-01-01T00:00:00Z" })).await.expect(200).json();
     assert_eq!(past["replayed"], 0);
     assert_eq!(replay(json!({ "channel": "one" })).await.expect(200).json()["replayed"], 2);
+
     app.call(Method::PATCH, &paths[1], &owner, json!({ "enabled": false })).await.expect(200);
     let rest = replay(json!({})).await.expect(200).json();
     assert_eq!(rest, json!({ "replayed": 0, "disabled_channels": ["two"] }));

@@ -1,4 +1,4 @@
-//! Copies of monitors, and their titles.
+//! Tests for monitor cloning and monitor titles.
 
 use hyperverge_protocol::monitor::for_agents;
 use hyperverge_test_fixtures::app::App;

@@ -1,4 +1,4 @@
-//! The comparison of regions, and their differences.
+//! Tests for the region comparison and region differences endpoints.
 
 use hyperverge_control_core::time::Micros;
 use hyperverge_control_core::time_text::utc;
@@ -22,6 +22,7 @@ async fn slow_region_has_phase_start_and_end() {
         for filter in ["region=region-1", "label=team:docs", "monitor=wiki"] {
             assert_eq!(checked.get(&format!("region-differences?{filter}")).await["items"], json!([]));
         }
+
         checked.slow(3, &[], &[]).await;
         assert_eq!(checked.get("region-differences").await["items"], json!([]));
         let cell = &checked.get("region-comparison?monitor=cart").await["items"][0]["regions"][0];
@@ -105,6 +106,7 @@ async fn board_lists_the_newest_checks_of_all_regions() {
         assert_eq!(checks.len(), 30);
         let slow: Vec<_> = checks[..3].iter().filter(|it| it["duration"] == 2_620.0).collect();
         assert_eq!((slow.len(), &slow[0]["region"]), (1, &json!("eu-west")));
+
         let (_, other) = checked.app.organisation().await;
         let foreign = checked.app.get(&format!("/api/v1/{path}"), &other).await;
         assert_eq!(foreign.expect(200).json(), json!({ "items": [] }));

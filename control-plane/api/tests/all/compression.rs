@@ -1,4 +1,4 @@
-//! Bodies that are compressed, from clients and for them.
+//! Tests for request and response body compression.
 
 use axum::body::Body;
 use flate2::Compression;
@@ -36,6 +36,7 @@ async fn a_body_may_be_gzip_and_the_limit_holds_for_what_it_becomes() {
     assert_eq!(plain.headers["idempotent-replayed"], "true", "the same request");
     post(&app, &token, "gzip", body.clone()).await.expect(400);
     post(&app, &token, "gzip", gzip(&body)[..20].to_vec()).await.expect(400);
+
     let grows = gzip(&vec![b' '; 100 * 1024 * 1024]);
     assert!(grows.len() < 1024 * 1024);
     post(&app, &token, "gzip", grows).await.expect(413);
@@ -43,7 +44,7 @@ async fn a_body_may_be_gzip_and_the_limit_holds_for_what_it_becomes() {
     assert!(refused["detail"].as_str().unwrap().contains("gzip"), "{refused}");
 }
 
-/// Headers and bytes of an answer to a client that accepts gzip.
+/// Sends a request that accepts gzip, and returns the response headers and raw body.
 async fn compressed(app: &App, method: Method, path: &str, token: &str) -> (HeaderMap, Vec<u8>) {
     let request = Request::builder()
         .method(method)
@@ -61,12 +62,14 @@ async fn long_answers_are_compressed_for_clients_that_accept_it() {
     let (_, token) = app.organisation().await;
     let empty = compressed(&app, Method::GET, "/monitors", &token).await;
     assert!(!empty.0.contains_key("content-encoding"), "a short answer stays plain");
+
     for name in ["a", "b", "c"] {
         let body = json!({ "name": name, "target": "https://example.com/" });
         app.post("/monitors", &token, body).await.expect(201);
     }
     let plain = app.get("/monitors", &token).await.expect(200);
     assert!(!plain.headers.contains_key("content-encoding"));
+
     let (headers, bytes) = compressed(&app, Method::GET, "/monitors", &token).await;
     assert_eq!(headers["content-encoding"], "gzip");
     assert!(!headers.contains_key("content-length") && bytes.len() < plain.text.len() / 2);
@@ -78,6 +81,7 @@ async fn long_answers_are_compressed_for_clients_that_accept_it() {
     }
     let weak = format!("W/{}", plain.headers["etag"].to_str().unwrap());
     assert_eq!(headers["etag"], weak.as_str());
+
     let (head, nothing) = compressed(&app, Method::HEAD, "/monitors", &token).await;
     assert!(nothing.is_empty());
     for name in ["content-encoding", "content-type", "etag", "vary", "cache-control"] {

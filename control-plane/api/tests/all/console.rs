@@ -1,4 +1,4 @@
-//! What the web console reads, and how browsers sign in.
+//! Tests for the endpoints used by the web console, including cookie-based sign-in.
 
 use crate::channels::webhook;
 use axum::body::Body;
@@ -9,7 +9,7 @@ use hyperverge_test_fixtures::app::{Answer, App, PASSWORD};
 use hyperverge_test_fixtures::seed::dead_letter;
 use serde_json::{Value, json};
 
-/// Asks for the board until it shows something new.
+/// Polls the dashboard until it reports a change after `since`.
 async fn next(app: &App, token: &str, since: &Value) -> Value {
     loop {
         let board =
@@ -60,7 +60,7 @@ async fn console_starts_again_after_a_long_absence() {
     let app = App::new().await;
     let (_, token) = app.organisation().await;
     app.get("/api/v1/board?since=1", &token).await.expect(410);
-    // Behind a balancer, the process that answers may have read the monitors a moment before the other did.
+    // Behind a load balancer, the cursor may come from a replica with a slightly newer snapshot.
     let other = App::beside(&app);
     let newer = other.get("/api/v1/board", &token).await.expect(200).json()["next"].clone();
     app.get(&format!("/api/v1/board?since={newer}"), &token).await.expect(200);
@@ -76,6 +76,7 @@ async fn deliveries_are_listed_by_channel_and_state() {
         channels.push(made["id"].as_str().unwrap().to_owned());
     }
     let dead = dead_letter(&app, organisation, &channels[0]).await;
+
     let found = app.get("/api/v1/deliveries", &token).await.expect(200).json();
     assert_eq!(found["items"][0]["id"], json!(dead));
     assert_eq!(found["items"][0]["state"], "dead");
@@ -92,7 +93,7 @@ async fn deliveries_are_listed_by_channel_and_state() {
     app.get("/api/v1/deliveries?state=gone", &token).await.expect(422).names("state");
 }
 
-/// Sends `{}` with the cookie that `from` set.
+/// Posts an empty JSON object, using the cookie set by `response`.
 async fn with_cookie(app: &App, path: &str, from: &Answer) -> Answer {
     let cookie = from.headers[SET_COOKIE].to_str().unwrap().split(';').next().unwrap();
     let request = Request::post(path).header(CONTENT_TYPE, "application/json");
@@ -110,7 +111,7 @@ async fn a_browser_keeps_its_session_in_a_cookie_that_scripts_cannot_read() {
     assert!(cookie.contains("HttpOnly; SameSite=Strict"), "{cookie}");
     assert_eq!(signed_in.json()["refresh_token"], "");
 
-    // Two tabs that were opened together send the same cookie.
+    // Tabs that are opened at the same time send the same cookie, so both refreshes must succeed.
     let first = with_cookie(&app, "/auth/refresh", &signed_in).await.expect(200);
     let second = with_cookie(&app, "/auth/refresh", &signed_in).await.expect(200);
     let token = second.json()["access_token"].as_str().unwrap().to_owned();

@@ -1,4 +1,4 @@
-//! Browser applications of other origins.
+//! Tests for cross-origin requests (CORS).
 
 use axum::body::Body;
 use http::{Method, Request};
@@ -13,7 +13,7 @@ fn allow(app: &App, origins: &[&str]) {
     app.shared.change_settings(settings);
 }
 
-/// A request as a browser sends it for a page of `origin`.
+/// Sends a cross-site browser request from `origin`.
 async fn ask(app: &App, method: Method, origin: &str) -> Answer {
     let request = Request::builder()
         .method(method)
@@ -31,6 +31,7 @@ async fn pages_of_the_listed_origins_may_call_the_api_and_no_others() {
     let app = App::new().await;
     ask(&app, Method::OPTIONS, PAGE).await.expect(405);
     ask(&app, Method::POST, PAGE).await.expect(403);
+
     allow(&app, &["HTTPS://App.Example.com:443/", "http://localhost:5173"]);
     let preflight = ask(&app, Method::OPTIONS, PAGE).await.expect(200);
     assert_eq!(preflight.headers["access-control-allow-origin"], PAGE);
@@ -39,6 +40,7 @@ async fn pages_of_the_listed_origins_may_call_the_api_and_no_others() {
     for name in ["authorization", "content-type", "if-match", "idempotency-key", "x-request-id"] {
         assert!(allowed.split(',').any(|one| one == name), "{name} in {allowed}");
     }
+
     let answer = ask(&app, Method::POST, PAGE).await.expect(422);
     assert_eq!(answer.headers["access-control-allow-origin"], PAGE);
     assert_eq!(answer.headers["cross-origin-resource-policy"], "cross-origin");
@@ -49,6 +51,7 @@ async fn pages_of_the_listed_origins_may_call_the_api_and_no_others() {
     for name in readable {
         assert!(exposed.split(',').any(|one| one == name), "{name} in {exposed}");
     }
+
     let other = "https://other.example.com";
     let refused = ask(&app, Method::OPTIONS, other).await;
     assert!(!refused.headers.contains_key("access-control-allow-origin"));

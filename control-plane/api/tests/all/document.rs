@@ -1,9 +1,9 @@
-//! The OpenAPI document.
+//! Tests for the generated OpenAPI document.
 
 use hyperverge_control_api as api;
 use hyperverge_test_fixtures::app::App;
 
-/// `hyperverge-control-plane openapi > docs/openapi.json` makes it right again.
+/// If this fails, regenerate the file with `hyperverge-control-plane openapi > docs/openapi.json`.
 #[test]
 fn the_committed_document_is_the_generated_one() {
     let path = concat!(env!("CARGO_MANIFEST_DIR"), "/../../docs/openapi.json");
@@ -30,7 +30,6 @@ async fn the_document_is_served_and_says_3_1() {
     assert!(refused["content"][problem].is_object());
 }
 
-/// Every `$ref` leads somewhere, and operation ids are one of a kind.
 #[test]
 fn the_document_holds_together() {
     let document: serde_json::Value = serde_json::from_str(&api::openapi_text().unwrap()).unwrap();
@@ -39,6 +38,7 @@ fn the_document_holds_together() {
         let pointer = reference.split('"').next().unwrap();
         assert!(document.pointer(pointer).is_some(), "{pointer} leads nowhere");
     }
+
     let mut ids: Vec<&str> = document["paths"]
         .as_object()
         .unwrap()

@@ -1,4 +1,4 @@
-//! The filters of results, and the evidence of incidents.
+//! Tests for check result filters and incident evidence.
 
 use hyperverge_control_core::ids::MonitorId;
 use hyperverge_control_core::time::{Micros, TimestampMicros};
@@ -11,10 +11,10 @@ use hyperverge_test_fixtures::seed::opened;
 use prost::Message;
 use serde_json::{Value, json};
 
-/// Two minutes before the incident of [`opened`] began.
+/// Time of the first check, two minutes before the start of the incident created by [`opened`].
 const FIRST_US: TimestampMicros = TimestampMicros::from_micros(1_769_860_680_000_000);
 
-/// `.` is a success, `s` is slow, and `x` fails.
+/// Builds a check result from a symbol: `.` for success, `s` for slow or `x` for failure.
 fn result(monitor_id: MonitorId, slot: i64, letter: char) -> NewResult {
     let due_us = FIRST_US + slot * Micros::from_secs(60);
     let header = wire::AnswerHeader { name: "retry-after".into(), value: "<b>120".into() };
@@ -43,7 +43,8 @@ fn result(monitor_id: MonitorId, slot: i64, letter: char) -> NewResult {
     }
 }
 
-/// An incident whose regions checked once a minute. Returns a token, the incident and the monitor.
+/// Opens an incident and stores one check per minute for each `(region, pattern)` pair. Returns the
+/// access token, incident ID and monitor ID.
 async fn checked(app: &App, checks: &[(&str, &str)]) -> (String, String, String) {
     let (organisation, token) = app.organisation().await;
     let (incident, monitor) = opened(app, organisation, "shop").await;
@@ -89,6 +90,7 @@ async fn results_are_filtered_by_outcome_and_time() {
         assert_eq!(found, expected, "{query}");
         assert!(page["next_cursor"].is_null(), "{query}");
     }
+
     for (query, field) in [
         ("outcome=down", "outcome"),
         ("to=yesterday", "to"),

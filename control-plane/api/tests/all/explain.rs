@@ -1,4 +1,5 @@
-//! Explanations of a degraded monitor. Its notifications have low priority, and go to its channels.
+//! Tests the explain endpoints for a degraded monitor, which sends low-priority notifications to
+//! its channels.
 
 use hyperverge_control_api::Timestamp as ApiTimestamp;
 use hyperverge_control_core::ids::MonitorId;
@@ -10,7 +11,7 @@ use hyperverge_test_fixtures::scene::Scene;
 use hyperverge_test_servers::back_ends::on_both;
 use serde_json::json;
 
-/// The monitor `shop` in three regions, and a person who asks for explanations.
+/// A monitor named `shop` that runs in three regions, and an API client for querying it.
 struct Shop {
     scene: Scene,
     monitor: MonitorId,
@@ -33,18 +34,18 @@ impl Shop {
         tx.commit().await.unwrap();
     }
 
-    /// Sends the notifications that wait, unless something suppresses them.
+    /// Sends all pending notifications that are not suppressed.
     async fn notify(&mut self) {
         self.scene.everything_is_due().await;
         self.scene.round().await;
     }
 
-    /// The summary of `monitors explain`.
+    /// Returns the summary from `GET /monitors/{id}/explain`.
     async fn explain_monitor(&self) -> String {
         self.summary(&format!("monitors/{}", self.monitor)).await
     }
 
-    /// The summary of `incidents explain`.
+    /// Returns the summary from `GET /incidents/{id}/explain`.
     async fn explain_incident(&self) -> String {
         let incident = self.scene.incident("shop").await;
         self.summary(&format!("incidents/{}", incident.id)).await
@@ -67,6 +68,7 @@ async fn the_silence_that_suppresses_a_low_priority_notification_is_named() {
         shop.app.post("/api/v1/silences", &shop.token, silence).await.expect(201);
         shop.degrade().await;
         shop.notify().await;
+
         let said = shop.explain_monitor().await;
         let degraded = "No notification yet: shop was degraded in 3 of 3 regions";
         assert!(said.starts_with(degraded), "{said}");
@@ -83,14 +85,17 @@ async fn a_notification_that_was_dropped_does_not_hide_the_one_that_was_sent() {
         let mut shop = Shop::new(store).await;
         shop.degrade().await;
         shop.notify().await;
-        // It is down too briefly for a notification.
+
+        // The monitor goes down, but too briefly to trigger an outage notification.
         shop.scene.see(&[shop.monitor], &[0, 1]).await;
         shop.degrade().await;
         shop.notify().await;
+
         let said = shop.explain_incident().await;
         assert!(said.contains("hook is being notified"), "{said}");
         let said = shop.explain_monitor().await;
         assert!(said.ends_with("hook had not accepted it yet."), "{said}");
+
         shop.scene.deliver().await;
         let said = shop.explain_monitor().await;
         assert!(said.starts_with("People had been notified at "), "{said}");

@@ -1,4 +1,4 @@
-//! Lists that show a part.
+//! Tests for the filter parameters of list endpoints.
 
 use hyperverge_control_store::params;
 use hyperverge_test_fixtures::app::App;
@@ -6,7 +6,7 @@ use hyperverge_test_fixtures::seed::enrolled;
 use hyperverge_test_servers::back_ends::on_both;
 use serde_json::{Value, json};
 
-/// The names on every page of a list of monitors.
+/// Fetches every page of a monitor list and returns the names, separated by spaces.
 async fn names(app: &App, token: &str, list: &str, filter: &str) -> String {
     let (mut path, mut names) = (format!("{list}?limit=1&{filter}"), Vec::new());
     loop {
@@ -37,11 +37,13 @@ async fn monitors_are_found_by_what_they_are_and_how_they_stand() {
         ] {
             app.post("/monitors", &token, spec).await.expect(201);
         }
+
         let mut tx = app.shared.store.begin().await.unwrap();
         let sql = "UPDATE monitor_states SET verdict = 'down', scope = 'global'
             WHERE organisation_id = $1 AND monitor_id = (SELECT id FROM monitors WHERE name = 'db')";
         tx.execute(sql, params![organisation]).await.unwrap();
         tx.commit().await.unwrap();
+
         for list in ["/monitors", "/api/v1/overview"] {
             for (filter, found) in [
                 ("", "api db off shop"),
@@ -78,6 +80,7 @@ async fn a_filter_that_names_nothing_that_exists_says_so() {
     let id = made["id"].as_str().unwrap();
     let results = format!("/monitors/{id}/results");
     let nobody = "00000000-0000-7000-8000-000000000000";
+
     for (path, field, word) in [
         ("/monitors?region=eu-wset", "region", "existing region"),
         ("/api/v1/overview?region=eu-wset", "region", "existing region"),
@@ -92,6 +95,7 @@ async fn a_filter_that_names_nothing_that_exists_says_so() {
         let answer = app.get(path, &token).await.expect(422).names(field);
         assert!(answer.text.contains(word) && !answer.text.contains("wset"), "{path} {answer:?}");
     }
+
     for path in [
         "/monitors?region=eu-west&state=down",
         &format!("{results}?region=eu-west"),

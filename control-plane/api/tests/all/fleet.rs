@@ -1,4 +1,4 @@
-//! Regions, enrolment tokens and agents.
+//! Tests for the region, enrolment token and agent endpoints.
 
 use axum::body::Body;
 use http::{Method, Request};
@@ -95,6 +95,7 @@ async fn agents_are_listed_with_their_last_heartbeat() {
     let heard = "UPDATE agents SET last_heartbeat_at = 1769860800123 WHERE id = $1";
     tx.execute(heard, params![&id]).await.unwrap();
     tx.commit().await.unwrap();
+
     let list = app.get("/api/v1/agents", &token).await.expect(200).json();
     let agent = &list["items"][0];
     assert_eq!((&agent["id"], &agent["region"]), (&json!(id), &json!("eu-west")));

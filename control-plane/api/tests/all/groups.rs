@@ -1,4 +1,4 @@
-//! Groups as people see them: with their cause, their members, and from each member.
+//! Tests for the incident group endpoints, and for the group details on member incidents.
 
 use http::Method;
 use hyperverge_control_core::ids::{GroupId, IncidentId};
@@ -75,6 +75,7 @@ async fn groups_come_in_pages_and_by_state() {
         let now = tx.now().await.unwrap();
         groups::close(&mut tx, organisation, vec![made[0]], now).await.unwrap();
         tx.commit().await.unwrap();
+
         let listed = async |query: &str| {
             let page = app.get(&format!("/api/v1/groups?{query}"), &token).await.expect(200).json();
             let items = page["items"].as_array().unwrap().clone();
@@ -89,6 +90,7 @@ async fn groups_come_in_pages_and_by_state() {
         assert_eq!(page, [made[2], made[1]]);
         assert_eq!(listed(&format!("cursor={}", cursor.unwrap())).await, (vec![made[0]], None));
         app.get("/api/v1/groups?state=closed", &token).await.expect(422).names("state");
+
         let (_, stranger) = app.organisation().await;
         let theirs = app.get("/api/v1/groups", &stranger).await.expect(200).json();
         assert_eq!(theirs["items"], json!([]));

@@ -1,4 +1,4 @@
-//! Jobs report by themselves, and what they say is judged at once.
+//! Tests for heartbeat monitors, whose pings are evaluated as soon as they arrive.
 
 use axum::body::Body;
 use http::{Method, Request};
@@ -12,7 +12,7 @@ use serde_json::{Value, json};
 
 const JOB: &str = "pg_dump on db-1";
 
-/// A job's monitor: its path in the API, and the path where the job reports.
+/// Creates a heartbeat monitor and returns its API path and ping path.
 pub(super) async fn with_job(app: &App, owner: &str) -> (String, String) {
     let job = json!({ "name": "backup", "kind": "heartbeat", "target": JOB, "interval": "1h" });
     let made = app.post("/api/v1/monitors", owner, job).await.expect(201).json();
@@ -113,7 +113,7 @@ async fn new_key_ends_the_old_address_and_keeps_the_job() {
     .await;
 }
 
-/// The rows of every table that a report adds to.
+/// Returns the total number of rows in all tables that a ping can write to.
 async fn rows(app: &App) -> i64 {
     const SQL: &str =
         "SELECT (SELECT COUNT(*) FROM heartbeat_reports) + (SELECT COUNT(*) FROM checks)
@@ -138,11 +138,13 @@ async fn flood_adds_no_rows_and_its_last_report_counts() {
             rows(&app).await
         };
         let before = flood(100).await;
-        // Without the limit, its 20 outages would add 140 rows. A stalled host may let one through.
+        // Without throttling, these 20 outages would add 140 rows. Allow some slack, because one
+        // outage may get through on a slow machine.
         let added = flood(50).await - before;
         assert!(added < 20, "{added} more rows");
 
-        // The flood ended 3 seconds ago. No gateway has run, as after a start.
+        // Simulate a fresh start, in which the flood ended 3 seconds ago and no gateway has run
+        // yet.
         let earlier =
             "UPDATE heartbeats SET settles_at = settles_at - 3000, look_at = look_at - 3000";
         let mut tx = app.shared.store.begin().await.unwrap();

@@ -1,4 +1,4 @@
-//! Uptime, charts, lanes of incidents, and the size of the database.
+//! Tests for uptime history, charts, per-region incident timelines and database capacity.
 
 use crate::results::watched;
 use hyperverge_control_core::ids::{MonitorId, OrganisationId};
@@ -12,7 +12,8 @@ use uuid::Uuid;
 const HOUR_MS: TimeDelta = TimeDelta::from_hours(1);
 const DAY_MS: TimeDelta = TimeDelta::from_days(1);
 
-/// Records verdicts of a monitor, each so many ms ago.
+/// Replaces the verdict history with the given `(age, verdict)` pairs, and returns the current
+/// time.
 async fn stood(
     app: &App,
     organisation: OrganisationId,
@@ -101,9 +102,11 @@ async fn a_chart_has_a_point_for_each_step() {
     let checks: i64 = points.iter().map(|point| point["checks"].as_i64().unwrap()).sum();
     assert_eq!(checks, 3);
     assert_eq!(points[3]["state"], "unknown");
+
     let long = format!("/api/v1/monitors/{id}/series?from=2026-01-01&to=2026-03-01&region=eu-west");
     let seen = app.get(&long, &token).await.expect(200).json();
     assert_eq!((&seen["step"], seen["regions"].as_array().unwrap().len()), (&json!("6h"), 1));
+
     for (query, field) in [("points=0", "points"), ("from=2030-01-01", "from")] {
         let path = format!("/api/v1/monitors/{id}/series?{query}");
         app.get(&path, &token).await.expect(422).names(field);
@@ -119,12 +122,14 @@ async fn an_incident_is_shown_region_by_region() {
     let monitor = watched(&app, organisation, &token).await;
     let (incident, other) = opened(&app, organisation, "search").await;
     let mut tx = app.shared.store.begin().await.unwrap();
-    // The incident began when the results of the first monitor say so.
+    // Move the first monitor's results to the incident's monitor. Their timestamps match the start
+    // of the incident.
     let series = "UPDATE series SET monitor_id = $1";
     let other: MonitorId = other.parse().unwrap();
     tx.execute(series, params![other]).await.unwrap();
     tx.commit().await.unwrap();
     assert_ne!(monitor, other.to_string());
+
     let path = format!("/api/v1/incidents/{incident}/lanes");
     let seen = app.get(&path, &token).await.expect(200).json();
     let regions = seen["regions"].as_array().unwrap();

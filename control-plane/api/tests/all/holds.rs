@@ -1,4 +1,5 @@
-//! Silences and maintenance windows: made, ended, listed, and kept when they are over.
+//! Tests for creating, listing and expiring silences and maintenance windows, and for retaining
+//! them after expiry.
 
 use axum::body::Body;
 use http::{Method, Request};
@@ -12,7 +13,7 @@ use serde_json::{Value, json};
 
 const HOUR_MS: TimeDelta = TimeDelta::from_hours(1);
 
-/// The two resources, with what each calls its text.
+/// The API path and text field name of each kind of suppression.
 const BOTH: [(&str, &str); 2] =
     [("/api/v1/silences", "comment"), ("/api/v1/maintenance-windows", "name")];
 
@@ -29,7 +30,7 @@ fn hold(text: &str, starts_at: Option<Timestamp>, ends_at: Timestamp) -> Value {
         "starts_at": starts_at.map(at), "ends_at": at(ends_at) })
 }
 
-/// What the correlator would see at `when`: the names or comments of active ones.
+/// Returns the name or comment of each suppression that the correlator considers active at `time`.
 async fn active(app: &App, organisation: OrganisationId, when: Timestamp) -> Vec<String> {
     let mut tx = app.shared.store.read().await.unwrap();
     let found = suppressions::active(&mut tx, organisation, when).await.unwrap();
@@ -105,17 +106,20 @@ async fn lists_show_the_newest_first_and_what_is_active() {
                 let ids = items.iter().map(|item| item["id"].as_str().unwrap().to_owned());
                 (ids.collect::<Vec<_>>(), page["next_cursor"].as_str().map(str::to_owned))
             };
+
             let [first, pending, third] = ids.as_slice() else { unreachable!() };
             let (all, _) = listed("").await;
             assert_eq!(all, [third.clone(), pending.clone(), first.clone()]);
             assert_eq!(listed("active=true").await.0, [third.clone(), first.clone()]);
             assert_eq!(listed("active=false").await.0, [pending.as_str()]);
+
             let (page, cursor) = listed("active=true&limit=1").await;
             assert_eq!(page, [third.as_str()]);
             let cursor = cursor.unwrap();
             let (rest, cursor) = listed(&format!("active=true&limit=1&cursor={cursor}")).await;
             assert_eq!((rest, cursor), (vec![first.clone()], None));
             app.get(&format!("{path}?active=maybe"), &token).await.expect(422).names("active");
+
             let pending = format!("{path}/{pending}");
             app.call(Method::DELETE, &pending, &token, Value::Null).await.expect(204);
             let state = app.get(&pending, &token).await.json()["state"].clone();
@@ -183,6 +187,7 @@ async fn route_test_names_the_suppression() {
     for (path, text, hours) in [(BOTH[0].0, BOTH[0].1, 1), (BOTH[1].0, BOTH[1].1, 2)] {
         app.post(path, &token, hold(text, None, now + hours * HOUR_MS)).await.expect(201);
     }
+
     let held = app.post("/api/v1/routes/test", &token, json!({ "monitor": "shop" })).await.json();
     assert_eq!(
         (&held["hold"]["kind"], &held["hold"]["name"]),

@@ -1,4 +1,4 @@
-//! What people do with an incident: find it, talk about it, write it up.
+//! Tests for incident filters, comments and post-mortems.
 
 use axum::body::Body;
 use http::{Method, Request};
@@ -35,7 +35,8 @@ async fn comments_are_kept_in_order_and_stand_in_the_timeline() {
         let first = app.post(&path, &owner, first).await.expect(201).json();
         assert_eq!(first["number"], 2, "the second event of the timeline");
         assert!(first["author"]["email"].as_str().unwrap().contains('@'));
-        // An incident that is over takes comments too.
+
+        // Resolve the incident by deleting its monitor. It must still accept comments.
         let monitor = format!("/monitors/{monitor}");
         app.call(Method::DELETE, &monitor, &owner, Value::Null).await.expect(204);
         let editor = app.member(organisation, Role::Editor).await;
@@ -82,6 +83,7 @@ async fn a_comment_is_written_once_and_only_if_it_is_text() {
         let answer = app.send(request.unwrap()).await.expect(201);
         assert_eq!(answer.json()["number"], 2);
     }
+
     for text in [json!(""), json!(" \n "), json!("a\u{7}"), json!("x".repeat(4_001)), json!(5)] {
         app.post(&path, &owner, json!({ "text": text })).await.expect(422).names("text");
     }
@@ -103,6 +105,7 @@ async fn lists_are_filtered_by_all_that_an_incident_is() {
         let monitor = format!("/monitors/{monitor}");
         app.call(Method::DELETE, &monitor, &owner, Value::Null).await.expect(204);
         let now = app.shared.store.now().await.unwrap();
+
         let both = [over.clone(), open.clone()];
         for query in
             ["scope=global", "severity=critical", "subject=monitor", "state=open&scope=global"]
@@ -117,7 +120,8 @@ async fn lists_are_filtered_by_all_that_an_incident_is() {
         }
         let group = format!("group={}", clock::new_id::<GroupId>());
         assert!(ids(&app, &owner, &group).await.is_empty());
-        // What lasted then, not only what began then.
+
+        // `since` also matches incidents that started earlier but were still open at that time.
         assert_eq!(
             ids(&app, &owner, &format!("since={}", at(now + TimeDelta::from_mins(1)))).await,
             [open.as_str()]
@@ -131,6 +135,7 @@ async fn lists_are_filtered_by_all_that_an_incident_is() {
             "they begin then"
         );
         assert_eq!(ids(&app, &owner, "until=2026-01-31T12:00:01Z").await, both);
+
         for (query, field) in [
             ("scope=near", "scope"),
             ("severity=bad", "severity"),
@@ -146,12 +151,13 @@ async fn lists_are_filtered_by_all_that_an_incident_is() {
     .await;
 }
 
-/// A delivery of the incident's opening to a new channel.
+/// Creates a channel and queues the incident's opening notification for it.
 async fn notified(app: &App, owner: &str, organisation_id: OrganisationId, incident: &str) {
     let hook =
         json!({ "name": "on-call", "kind": "webhook", "config": { "url": "https://a.example/" } });
     let channel = app.post("/api/v1/channels", owner, hook).await.expect(201).json();
     let channel_id: ChannelId = channel["id"].as_str().unwrap().parse().unwrap();
+
     let mut tx = app.shared.store.begin().await.unwrap();
     let now = tx.now().await.unwrap();
     let notice: Notice = serde_json::from_value(json!({
@@ -185,6 +191,7 @@ async fn a_post_mortem_holds_what_is_on_record() {
         app.post(&format!("{path}/acknowledge"), &owner, Value::Null).await.expect(200);
         let hostile = json!({ "text": "# it was <b>DNS</b>\n| a | b |\n[x](javascript:alert(1))" });
         app.post(&format!("{path}/comments"), &owner, hostile).await.expect(201);
+
         let answer = app.get(&format!("{path}/post-mortem"), &owner).await.expect(200);
         assert_eq!(answer.headers["content-type"], "text/markdown; charset=utf-8");
         let text = &answer.text;

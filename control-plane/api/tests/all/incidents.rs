@@ -1,4 +1,5 @@
-//! Incidents as people meet them: listed, read, acknowledged, and ended by a change.
+//! Tests for listing, reading and acknowledging incidents, and for resolving them through monitor
+//! changes.
 
 use http::Method;
 use hyperverge_control_core::people::Role;
@@ -45,10 +46,12 @@ async fn acknowledging_is_noted_once_and_by_whom() {
         let by = &incident["acknowledged_by"];
         assert!(by["id"].is_string() && by["email"].as_str().unwrap().contains('@'), "{by}");
     }
+
     let other = app.member(organisation, Role::Editor).await;
     let by = app.get(&path, &token).await.json()["acknowledged_by"].clone();
     let again = app.post(&format!("{path}/acknowledge"), &other, Value::Null).await.expect(200);
     assert_eq!(again.json()["acknowledged_by"], by, "it stays with who said so first");
+
     let timeline = app.get(&format!("{path}/timeline"), &token).await.expect(200).json();
     let kinds: Vec<_> = timeline["items"]
         .as_array()
@@ -79,6 +82,7 @@ async fn lists_are_filtered_by_state_and_monitor_and_paged_newest_first() {
         .expect(200);
     let monitor = format!("/monitors/{}", c.1);
     app.call(Method::DELETE, &monitor, &token, Value::Null).await.expect(204);
+
     let ids = async |query: &str| {
         let page = app.get(&format!("/api/v1/incidents?{query}"), &token).await.expect(200).json();
         let items = page["items"].as_array().unwrap().clone();
@@ -91,6 +95,7 @@ async fn lists_are_filtered_by_state_and_monitor_and_paged_newest_first() {
     assert_eq!(ids("state=unresolved").await, [&b.0, &a.0].map(String::as_str));
     assert_eq!(ids(&format!("monitor={}", a.1)).await, [a.0.as_str()]);
     app.get("/api/v1/incidents?state=closed", &token).await.expect(422).names("state");
+
     let first = app.get("/api/v1/incidents?limit=2", &token).await.expect(200).json();
     let cursor = first["next_cursor"].as_str().unwrap();
     assert_eq!(ids(&format!("limit=2&cursor={cursor}")).await, [a.0.as_str()]);
@@ -118,7 +123,8 @@ async fn who_stops_looking_resolves_the_incident_and_says_why() {
             assert_eq!(answer.json()["state"], json!({ "verdict": "unknown", "scope": null }));
         }
     }
-    // No other change ends the incident.
+
+    // Other monitor changes leave the incident open.
     let (incident, monitor) = opened(&app, organisation, "m9").await;
     let patch = json!({ "interval": "30s", "regions": ["us-east"] });
     app.call(Method::PATCH, &format!("/monitors/{monitor}"), &token, patch).await.expect(200);

@@ -1,4 +1,4 @@
-//! What people are told of jobs that fail.
+//! Tests for notifications about failed heartbeat monitors.
 
 use super::heartbeats::report;
 use hyperverge_control_base::clock;
@@ -27,6 +27,7 @@ async fn failed_jobs_get_their_own_notices_with_the_output_of_their_last_run() {
             assert_eq!(report(&app, ping, "all done").await, 200);
             assert_eq!(report(&app, &format!("{ping}/3"), last_output).await, 200);
         }
+
         let mut tx = app.shared.store.begin().await.unwrap();
         tx.execute("UPDATE page_intents SET due_at = 1", params![]).await.unwrap();
         tx.commit().await.unwrap();

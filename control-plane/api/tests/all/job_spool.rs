@@ -1,4 +1,5 @@
-//! On SQLite, a job's report does not wait for a bulk request that holds the writer.
+//! Tests that heartbeat pings are spooled rather than blocked while a bulk request holds SQLite's
+//! write lock.
 
 use super::heartbeats::{report, with_job};
 use hyperverge_control_core::time::TimeDelta;
@@ -33,7 +34,7 @@ impl Job {
         self.app.get(path, &self.owner).await.expect(200).json()
     }
 
-    /// The stored reports, the newest first.
+    /// Returns the kind of each stored ping, newest first.
     async fn kinds(&self) -> Vec<Value> {
         let job = self.read(&format!("{}/heartbeat", self.monitor)).await;
         job["reports"].as_array().unwrap().iter().map(|one| one["kind"].clone()).collect()
@@ -69,7 +70,9 @@ async fn report_that_came_in_time_opens_no_incident_after_its_wait() {
     assert_eq!(job.report("0").await, 200);
     let (_bulk, mut tx) = job.bulk_writes.begin(&job.app.shared.store).await.unwrap();
     assert_eq!(job.report("0").await, 200);
-    // As if the request had taken 50 minutes, and the earlier report had been 50 minutes old.
+
+    // Simulate a bulk request that lasted 50 minutes and started 50 minutes after the previous
+    // ping.
     let spool = job.app.shared.store.job_spool().unwrap();
     let mut waiting = spool.oldest().await.unwrap().remove(0);
     waiting.report.at -= TimeDelta::from_mins(50);

@@ -1,4 +1,5 @@
-//! Links of notifications: opening one changes nothing, its button does.
+//! Tests for action links in notifications. Opening a link has no side effects until its form is
+//! submitted.
 
 use crate::channels::webhook;
 use axum::body::Body;
@@ -12,7 +13,7 @@ use hyperverge_test_fixtures::app::{Answer, App};
 use hyperverge_test_fixtures::seed::opened;
 use serde_json::json;
 
-/// The paths of the links in a notification of `incident` that was sent at `now`.
+/// Returns the action link paths for a notification about `incident` sent at `now`.
 fn links(
     app: &App,
     organisation: OrganisationId,
@@ -51,6 +52,7 @@ fn links(
         is_low_priority: false,
         output: None,
     };
+
     let place = (organisation, channel);
     let links = action_links(&app.shared.keys, "https://hv.example", place, &notice, now);
     let path = |url: &str| url.strip_prefix("https://hv.example").unwrap().to_owned();
@@ -89,6 +91,7 @@ async fn a_reader_without_an_account_acknowledges_and_silences_by_a_button() {
     let silences = app.get("/api/v1/silences", &owner).await.json();
     assert_eq!(silences["items"][0]["matchers"]["monitors"], json!(["shop"]));
     assert_eq!(silences["items"][0]["state"], "active");
+
     press(&app, acknowledge, name).await.expect(200);
     assert_eq!(app.get(&path, &owner).await.json()["state"], "acknowledged");
     let timeline = app.get(&format!("{path}/timeline"), &owner).await.text;
@@ -109,6 +112,7 @@ async fn a_link_that_is_old_or_made_up_does_nothing() {
     let long_ago = hyperverge_control_base::clock::wall_ms() - TimeDelta::from_days(4);
     let mut links = links(&app, organisation, channel, &incident, long_ago);
     links.extend(["/acknowledge/x".to_owned(), "/silence/%FF".to_owned()]);
+
     for link in links {
         let status = app.get(&link, "").await.status.as_u16();
         assert!([400, 410].contains(&status), "{link}: {status}");

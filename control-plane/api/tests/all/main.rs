@@ -1,7 +1,7 @@
-//! The API as a client sees it: the real router over a real store.
+//! API integration tests, which run the real router against a real database.
 //!
-//! Each test has a database of its own (`App`); requests go through every
-//! layer. To add a story: a module here. A new route also wants its row in
+//! Each test creates its own `App` and database, and its requests pass through the full middleware
+//! stack. Add new test modules below. New routes also need an entry in
 //! `control-plane/tests/support/operations.rs`.
 
 #![expect(clippy::unwrap_used, reason = "a test fails by panicking")]

@@ -1,4 +1,5 @@
-//! Maintenance applies by the names and labels of its time.
+//! Tests that past maintenance is matched using the monitor names and labels that applied at the
+//! time.
 
 use hyperverge_control_core::ids::{MonitorId, OrganisationId};
 use hyperverge_control_core::time::{TimeDelta, Timestamp};
@@ -7,8 +8,8 @@ use hyperverge_test_fixtures::editor::{Editor, HOUR_MS, id, page, time};
 use hyperverge_test_servers::back_ends::on_both;
 use serde_json::{Value, json};
 
-/// Moves the monitors' revisions and the suppressions two hours into the past. The monitors were
-/// down from three hours ago until half an hour ago.
+/// Backdates monitor revisions and suppressions by two hours, and records an outage from three
+/// hours ago until 30 minutes ago. Returns the current time.
 async fn move_into_an_outage(editor: &Editor) -> Timestamp {
     let mut tx = editor.app.shared.store.begin().await.unwrap();
     let now = tx.now().await.unwrap();
@@ -18,6 +19,7 @@ async fn move_into_an_outage(editor: &Editor) -> Timestamp {
     ] {
         tx.execute(sql, params![2 * HOUR_MS]).await.unwrap();
     }
+
     let verdict = "INSERT INTO verdicts (organisation_id, monitor_id, since, verdict)
         SELECT organisation_id, id, $1, $2 FROM monitors";
     for (ago, word) in [(4 * HOUR_MS, "up"), (3 * HOUR_MS, "down"), (HOUR_MS / 2, "up")] {
@@ -27,7 +29,7 @@ async fn move_into_an_outage(editor: &Editor) -> Timestamp {
     now
 }
 
-/// The seconds of maintenance and of down time in the hour that began 90 minutes before `now`.
+/// Returns the seconds of maintenance and downtime between 90 and 30 minutes before `now`.
 async fn spent(editor: &Editor, monitor: &str, now: Timestamp) -> Value {
     let (from, to) = (now - 3 * HOUR_MS / 2, now - HOUR_MS / 2);
     let path = format!("/api/v1/history?monitor={}&from={from}&to={to}", id::<MonitorId>(monitor));
@@ -39,7 +41,7 @@ async fn spent(editor: &Editor, monitor: &str, now: Timestamp) -> Value {
 async fn past_uptime_survives_renames_labels_and_the_end_of_a_window() {
     on_both(async |store| {
         let editor = Editor::new(store).await;
-        // PostgreSQL cannot parse this NUL.
+        // Include a NUL character, which PostgreSQL can't parse in JSON.
         let binary = json!({ "method": "POST", "body": "a\u{0}b" });
         let racked = json!({ "labels": { "rack": "b4" }, "http": binary });
         let racked = editor.monitor("racked", racked).await;
@@ -54,10 +56,12 @@ async fn past_uptime_survives_renames_labels_and_the_end_of_a_window() {
             assert_eq!(spent(&editor, &other, now).await, json!([0.0, 3_600.0]));
         };
         unchanged().await;
+
         editor.patch(&racked, json!({ "labels": { "rack": "c1" } })).await;
         editor.rename(&named, "renamed").await;
         editor.patch(&other, json!({ "name": "named", "labels": { "rack": "b4" } })).await;
         unchanged().await;
+
         editor.delete(&by_label).await;
         editor.delete(&by_name).await;
         editor.rename(&named, "renamed-again").await;
@@ -76,7 +80,8 @@ async fn part_counts_the_outage_beside_maintenance() {
         move_into_an_outage(&editor).await;
         editor.create("status-pages", page(&["planned", "failing"])).await;
         let shown = editor.get("/status/store.json").await;
-        // One hour up, two and a half down, and half an hour up beside the maintenance.
+        // The component was up for 1 hour, down for 2.5 hours, then up for 0.5 hours while one
+        // monitor was in maintenance.
         let uptime = shown["groups"][0]["parts"][0]["uptime"].as_f64().unwrap();
         assert!((0.375..0.38).contains(&uptime), "{uptime}");
     })
@@ -92,6 +97,7 @@ async fn silence_covers_its_monitor_across_a_rename() {
         let now = move_into_an_outage(&editor).await;
         editor.rename(&monitor, "new").await;
         let heir = editor.monitor("old", json!({})).await;
+
         let (organisation, range) = (editor.organisation, now - HOUR_MS..now + HOUR_MS / 2);
         let mut tx = store.read().await.unwrap();
         let covered = covering(&mut tx, organisation, id(&monitor), &range).await;
@@ -116,6 +122,7 @@ async fn repeating_window_under_way_is_active_from_its_creation() {
             "starts_at": time(start), "ends_at": time(end), "repeats": { "time_zone": "UTC" } });
         let made = editor.get(&editor.create("maintenance-windows", body).await).await;
         assert_eq!((&made["state"], &made["starts_at"]), (&json!("active"), &time(start)));
+
         let (organisation, day) = (editor.organisation, 24 * HOUR_MS);
         let mut tx = store.read().await.unwrap();
         let times =

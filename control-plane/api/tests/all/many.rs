@@ -1,4 +1,4 @@
-//! One change for many monitors, and maintenance that comes again.
+//! Tests for bulk monitor updates and recurring maintenance windows.
 
 use http::Method;
 use hyperverge_control_api::Timestamp as ApiTimestamp;
@@ -22,6 +22,7 @@ async fn what_cannot_change_is_named_and_the_rest_changes() {
             let monitor = json!({ "name": name, "kind": kind, "target": target, "labels": { "team": "web" } });
             ids.push(app.post("/monitors", &token, monitor).await.expect(201).json()["id"].clone());
         }
+
         let change = async |body: Value| app.call(Method::PATCH, "/api/v1/monitors", &token, body).await;
         let mut body = json!({ "select": { "labels": { "team": "web" } }, "dry_run": true,
             "change": { "interval": "5m", "expect": { "status": ["204"] } } });
@@ -37,6 +38,7 @@ async fn what_cannot_change_is_named_and_the_rest_changes() {
             assert!(came["refused"][0]["errors"][0]["field"].as_str().unwrap().starts_with("expect"));
             assert_eq!(interval().await, then);
         }
+
         let named = |change: Value| json!({ "select": { "ids": ids }, "change": change });
         change(named(json!({ "name": "one" }))).await.expect(422).names("change.name");
         let off = change(named(json!({ "enabled": false }))).await.expect(200).json();
@@ -61,9 +63,10 @@ async fn maintenance_comes_again_until_it_is_ended() {
             "starts_at": at(begins), "ends_at": at(begins + HOUR_MS), "repeats": { "time_zone": "UTC" } });
         let path = "/api/v1/maintenance-windows";
         let made = app.post(path, &token, body.clone()).await.expect(201).json();
-        // Its first time is the first that is to come.
+        // The start time is moved forward to the next occurrence.
         assert_eq!((&made["starts_at"], &made["state"]), (&at(now + HOUR_MS), &json!("pending")));
         assert_eq!(made["next_starts_at"], made["starts_at"]);
+
         let active = async |ms: Timestamp| {
             let mut tx = app.shared.store.read().await.unwrap();
             suppressions::active(&mut tx, organisation, ms).await.unwrap()

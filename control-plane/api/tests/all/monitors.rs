@@ -1,4 +1,4 @@
-//! A monitor's life: made, read, listed, changed, deleted.
+//! Tests for creating, reading, listing, updating and deleting monitors.
 
 use axum::body::Body;
 use http::{Method, Request};
@@ -61,6 +61,7 @@ async fn a_patch_changes_what_it_names_and_null_brings_defaults_back() {
     assert_eq!((&changed["interval"], &changed["revision"]), (&json!("1m"), &json!(3)));
     let same = app.call(Method::PATCH, &path, &token, patch).await.expect(200).json();
     assert_eq!(same["revision"], 3, "what changes nothing makes no revision");
+
     let patch = json!({ "timeout": "2h" });
     app.call(Method::PATCH, &path, &token, patch).await.expect(422).names("timeout");
     let replaced = app.call(Method::PUT, &path, &token, monitor("other")).await.expect(200).json();
@@ -82,14 +83,16 @@ async fn what_no_agent_could_run_is_refused() {
     let tls = |key: &rcgen::KeyPair| {
         with(json!({ "tls": { "certificate": certificate, "key": key.serialize_pem() } }))
     };
+
     let refused = app.post("/monitors", &token, tls(&other.signing_key)).await.expect(422);
     refused.names("tls.key");
     for assertion in ["response.status == \"200\"", "response.body > 5"] {
         let refused = app.post("/monitors", &token, with(json!({ "assert": [assertion] }))).await;
         refused.expect(422).names("assert[0]");
     }
+
     let made = app.post("/monitors", &token, tls(&own.signing_key)).await.expect(201).json();
-    // Another key alone does not fit either.
+    // Replacing only the key also fails, because it doesn't match the stored certificate.
     let path = format!("/monitors/{}", made["id"].as_str().unwrap());
     let patch = json!({ "tls": { "key": other.signing_key.serialize_pem() } });
     app.call(Method::PATCH, &path, &token, patch).await.expect(422).names("tls.key");
@@ -111,6 +114,7 @@ async fn a_stale_etag_is_refused_and_nothing_changes() {
             .header("if-match", tag);
         app.send(request.body(Body::from(body.to_string())).unwrap()).await
     };
+
     send(Method::PATCH, "\"1\"", json!({ "interval": "30s" })).await.expect(200);
     send(Method::PATCH, "\"1\"", json!({ "interval": "10s" })).await.expect(412);
     send(Method::DELETE, "\"1\"", Value::Null).await.expect(412);
@@ -126,6 +130,7 @@ async fn pages_follow_one_another_and_end() {
     for name in ["d", "b", "e", "a", "c"] {
         app.post("/monitors", &token, monitor(name)).await.expect(201);
     }
+
     let mut seen = Vec::new();
     let mut path = "/api/v1/monitors?limit=2".to_owned();
     for _ in 0..5 {
@@ -156,6 +161,7 @@ async fn the_same_key_and_body_make_one_monitor() {
             .header("idempotency-key", key);
         app.send(request.body(Body::from(body.to_string())).unwrap()).await
     };
+
     let answers = futures_util::future::join_all((0..4).map(|_| send("k1", monitor("one")))).await;
     let first = &answers[0];
     for answer in &answers {
@@ -166,7 +172,8 @@ async fn the_same_key_and_body_make_one_monitor() {
     assert_eq!(replayed.count(), 3);
     send("k1", monitor("two")).await.expect(422).names("Idempotency-Key");
     send(&"k".repeat(256), monitor("two")).await.expect(422).names("Idempotency-Key");
-    // A refused create leaves its key free.
+
+    // A rejected request doesn't consume its idempotency key.
     send("k2", monitor("one")).await.expect(409);
     send("k2", monitor("two")).await.expect(201);
     let list = app.get("/monitors", &token).await.expect(200).json();
@@ -182,19 +189,21 @@ async fn monitor_with_dependents_is_not_deleted() {
         let parent = format!("/monitors/{}", parent["id"].as_str().unwrap());
         let mut body = monitor("shop");
         body["depends_on"] = json!(["gateway"]);
-        // The word alone is no dependency.
+        // A label value that happens to match the parent's name must not count as a dependency.
         let mut other = monitor("other");
         other["labels"] = json!({ "team": "gateway" });
         app.post("/monitors", &token, other).await.expect(201);
         let child = app.post("/monitors", &token, body).await.expect(201).json();
         let child = format!("/monitors/{}", child["id"].as_str().unwrap());
+
         let call = async |method: Method, path: &str, body: Value| {
             app.call(method, path, &token, body).await
         };
         let refused = call(Method::DELETE, &parent, Value::Null).await.expect(409);
         assert!(refused.text.contains("depends_on") && refused.text.contains("shop"));
         assert!(!refused.text.contains("other,"), "{}", refused.text);
-        // Everything else of it can change, and the child can go.
+
+        // The parent can still be edited, and can be deleted once its dependent is gone.
         call(Method::PATCH, &parent, json!({ "interval": "30s" })).await.expect(200);
         call(Method::DELETE, &child, Value::Null).await.expect(204);
         call(Method::DELETE, &parent, Value::Null).await.expect(204);

@@ -1,4 +1,4 @@
-//! Named secrets: who may use them, where they go, and what a change reaches.
+//! Tests for named secrets, covering permissions, host restrictions and propagation of new values.
 
 use http::Method;
 use hyperverge_control_core::ids::{MonitorId, OrganisationId};
@@ -37,13 +37,13 @@ impl Team {
         self.app.call(Method::PATCH, path, token, body).await
     }
 
-    /// Creates a monitor that uses the secret, and returns its id.
+    /// Creates a monitor that uses the secret, and returns its ID.
     pub(crate) async fn monitor(&self, name: &str) -> MonitorId {
         let made = self.app.post("/monitors", &self.editor, monitor(name, "api.test")).await;
         made.expect(201).json()["id"].as_str().and_then(|id| id.parse().ok()).expect("an id")
     }
 
-    /// The revision and the token that agents get.
+    /// Returns the monitor revision and the resolved bearer token that would be sent to agents.
     pub(crate) async fn assigned(&self, id: MonitorId) -> (i64, Value) {
         let mut tx = self.app.shared.store.read().await.expect("a transaction");
         let rows = assignments::planned(&mut tx, self.organisation, vec![id]).await.expect("rows");

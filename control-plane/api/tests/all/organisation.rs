@@ -1,4 +1,4 @@
-//! The name of an organisation.
+//! Tests for renaming an organisation.
 
 use http::Method;
 use hyperverge_control_base::settings::Settings;

@@ -1,4 +1,4 @@
-//! The addresses of status pages, and their old ones after a rename.
+//! Tests for status page URLs, including redirects after a rename.
 
 use http::Method;
 use hyperverge_control_store::limits::FORMER_PAGE_NAMES;
@@ -20,6 +20,7 @@ async fn old_address_redirects_until_another_page_takes_it() {
                 new
             );
         }
+
         let other = json!({ "name": "store", "title": "Other", "published": true });
         let other = editor.create("status-pages", other).await;
         assert_eq!(editor.get("/status/store.json").await["title"], "Other");
@@ -48,6 +49,7 @@ async fn new_address_must_be_a_name_and_a_stored_one_stays() {
             app.post("/api/v1/status-pages", token, wanted.clone()).await.expect(422).names("name");
             app.call(Method::PATCH, &path, token, wanted).await.expect(422).names("name");
         }
+
         let mut tx = app.shared.store.begin().await.unwrap();
         tx.execute("UPDATE status_pages SET name = 'müller'", Vec::new()).await.unwrap();
         tx.commit().await.unwrap();

@@ -1,4 +1,4 @@
-//! Logo, colour, links and framing of status pages, and posts from incidents.
+//! Tests for status page branding and embedding, and for posts created from incidents.
 
 use http::Method;
 use hyperverge_test_fixtures::editor::{Editor, page};
@@ -69,6 +69,7 @@ async fn post_from_an_incident_gets_its_parts_and_ends_after_they_are_removed() 
         let incident =
             editor.get("/api/v1/incidents").await["items"][0]["id"].as_str().unwrap().to_owned();
         let path = editor.create("status-pages", page(&["shop"])).await;
+
         let mut body = json!({ "page": "store", "kind": "incident", "title": "Orders fail" });
         editor.create("status-posts", body.clone()).await;
         body["incident_id"] = json!(incident);
@@ -77,6 +78,7 @@ async fn post_from_an_incident_gets_its_parts_and_ends_after_they_are_removed() 
         assert_eq!(listed["items"], json!([editor.get(&post).await]));
         assert_eq!(listed["items"][0]["parts"], json!(["Shop"]));
         assert!(!editor.get("/status/store.json").await.to_string().contains(&incident));
+
         editor.patch(&path, json!({ "groups": [] })).await;
         let over = json!({ "state": "over", "text": "They work." });
         editor.app.post(&format!("{post}/updates"), &editor.token, over).await.expect(200);

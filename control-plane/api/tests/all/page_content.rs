@@ -1,4 +1,4 @@
-//! Components without a group, and response times, on status pages.
+//! Tests for ungrouped components and response time charts on status pages.
 
 use hyperverge_test_fixtures::checked::Checked;
 use hyperverge_test_fixtures::editor::{Editor, page};
@@ -23,6 +23,7 @@ async fn component_without_a_group_follows_its_monitor_and_outlasts_older_reques
                 .expect(422)
                 .names(field);
         }
+
         editor.patch(&path, json!({ "parts": [{ "name": "Site", "monitors": ["site"] }] })).await;
         editor.rename(&monitor, "web").await;
         let read = editor.patch(&path, json!({ "groups": [] })).await;

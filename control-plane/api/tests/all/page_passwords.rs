@@ -1,4 +1,4 @@
-//! Status pages with a password.
+//! Tests for password-protected status pages.
 
 use axum::body::Body;
 use base64::prelude::{BASE64_STANDARD, Engine};
@@ -38,7 +38,7 @@ fn basic(path: &str, password: &str) -> http::request::Builder {
     Request::get(path).header(AUTHORIZATION, value)
 }
 
-/// Enters the password in the form, and returns the cookie.
+/// Submits the password form and returns the access cookie.
 async fn enter(app: &App) -> String {
     let answer = ask(app, Request::post("/status/store"), &format!("password={PASSWORD}")).await;
     let cookie = answer.expect(303).headers["set-cookie"].to_str().unwrap().to_owned();
@@ -148,6 +148,7 @@ async fn guesses_stop_only_their_own_address() {
         let from = async |address: &str, request: http::request::Builder| {
             ask(app, request.header("x-forwarded-for", address), "password=a-guess").await
         };
+
         for _ in 0..5 {
             from("203.0.113.1", basic("/status/store.json", "a guess")).await.expect(401);
             from("203.0.113.1", Request::post("/status/store")).await.expect(401);
@@ -157,6 +158,7 @@ async fn guesses_stop_only_their_own_address() {
         from("203.0.113.1", Request::get("/status/store").header(COOKIE, &cookie))
             .await
             .expect(200);
+
         for _ in 0..20 {
             from("203.0.113.2", basic("/status/store.json", PASSWORD)).await.expect(200);
         }
@@ -164,7 +166,8 @@ async fn guesses_stop_only_their_own_address() {
     .await;
 }
 
-/// An older replica reads and writes only `published`.
+/// Replicas on older versions are unaware of passwords, and only read and write the `published`
+/// column.
 #[tokio::test]
 async fn older_version_can_neither_show_nor_publish_a_protected_page() {
     on_both(async |store| {

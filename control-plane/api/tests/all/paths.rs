@@ -1,4 +1,4 @@
-//! A slash at the end of a path means nothing.
+//! Tests that trailing slashes in request paths are ignored.
 
 use axum::body::Body;
 use http::{Method, Request};
@@ -17,6 +17,7 @@ async fn a_path_with_a_slash_at_its_end_is_the_same_path() {
         let body = json!({ "name": name, "target": "https://example.com/" });
         app.send(request.body(Body::from(body.to_string())).unwrap()).await.expect(201)
     };
+
     for prefix in ["", "/api/v1"] {
         let name = format!("a{}", prefix.len());
         let first = make(&format!("{prefix}/monitors/"), &name).await;
@@ -28,6 +29,7 @@ async fn a_path_with_a_slash_at_its_end_is_the_same_path() {
         let read = app.get(&format!("{location}/"), &token).await.expect(200);
         assert_eq!(read.json()["name"], json!(name));
     }
+
     let page = app.get("/monitors/?limit=1", &token).await.expect(200);
     let link = page.headers["link"].to_str().unwrap();
     assert!(link.starts_with("</monitors?limit=1&cursor="), "{link}");

@@ -1,5 +1,4 @@
-//! People come and go, change their passwords and carry authenticators; programs have tokens; and all of it
-//! is written down.
+//! Tests for user management, passwords, two-factor authentication, API tokens and the audit log.
 
 mod accounts;
 mod linking;
@@ -21,10 +20,12 @@ async fn an_invitation_becomes_an_account_once() {
         let body = json!({ "email": "Ann@Example.com", "role": role });
         app.post("/api/v1/people", token, body).await
     };
+
     invite(&admin, "owner").await.expect(422).names("role");
     let first = invite(&admin, "viewer").await.expect(201).json();
     let second = invite(&owner, "editor").await.expect(201).json();
     assert_eq!(second["mailed"], false, "the server hangs up, and the answer says so");
+
     let join = async |link: &Value| {
         let body = json!({ "token": token_of(&link["invitation"]), "password": PASSWORD });
         app.post("/api/v1/auth/join", "", body).await
@@ -57,7 +58,8 @@ async fn removing_somebody_ends_their_sessions_and_their_tokens_at_once() {
     app.call(Method::DELETE, &path, &owner, Value::Null).await.expect(204);
     app.get("/api/v1/me", &admin).await.expect(401);
     app.get("/api/v1/me", token).await.expect(401);
-    // What they did keeps their names.
+
+    // The audit log still shows the names of the removed user and their token.
     let log = app.get("/api/v1/audit-log", &owner).await.expect(200).json();
     let described = |entry: &Value| {
         let text = |field: &str| entry[field].as_str().unwrap().to_owned();
@@ -82,6 +84,7 @@ async fn there_is_always_an_owner_and_nobody_rises_by_themselves() {
     };
     let (first, other) = (id(&owner).await, id(&admin).await);
     let role = |role: &str| json!({ "role": role });
+
     app.call(Method::PATCH, &first, &owner, role("admin")).await.expect(409);
     app.call(Method::DELETE, &first, &owner, Value::Null).await.expect(409);
     app.call(Method::PATCH, &first, &admin, role("viewer")).await.expect(403);
@@ -100,6 +103,7 @@ async fn a_new_password_ends_the_other_sessions() {
     let there = app.login(&email).await["access_token"].as_str().unwrap().to_owned();
     let sessions = app.get("/api/v1/me/sessions", &here).await.expect(200).json();
     assert_eq!(sessions["items"].as_array().unwrap().len(), 2);
+
     let body = json!({ "old": PASSWORD, "new": NEXT });
     app.post("/api/v1/me/password", &here, body.clone()).await.expect(204);
     app.get("/api/v1/me", &there).await.expect(401);
@@ -119,12 +123,14 @@ async fn the_log_says_what_changed_and_exports_as_a_table_without_formulas() {
         format!("/api/v1/monitors/{}", made.await.expect(201).json()["id"].as_str().unwrap());
     let change = json!({ "interval": "30s", "labels": { "note": "=1+1" } });
     app.call(Method::PATCH, &path, &owner, change).await.expect(200);
+
     let log = app.get("/api/v1/audit-log?kind=monitor&subject=shop", &owner).await.expect(200);
     let items = log.json()["items"].clone();
     let expected = json!({ "interval": ["1m", "30s"], "labels.note": [null, "=1+1"] });
     assert_eq!(items[0]["changes"], expected);
     assert_eq!(items[0]["origin"], "192.0.2.1");
     assert!(!log.text.contains("s3cret"));
+
     let silence = json!({ "comment": "=2+2", "matchers": { "monitors": ["shop"] }, "ends_at": "2998-12-31T00:00:00Z",
         "starts_at": "2998-12-01T00:00:00Z" });
     app.post("/api/v1/silences", &owner, silence).await.expect(201);

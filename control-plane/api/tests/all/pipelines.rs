@@ -1,4 +1,5 @@
-//! Files of several teams: who owns a resource, renames, viewers, and windows over time.
+//! Tests for applying configuration files from multiple teams, covering resource ownership,
+//! renames, viewer dry runs and maintenance windows.
 
 use super::named_secrets::Team;
 use hyperverge_control_core::people::Role;
@@ -33,7 +34,7 @@ async fn source_changes_only_its_own_resources() {
         }
         assert_eq!(get(&team, "monitors/api").await["source"], "payments");
 
-        // A released client does not send `take_over`.
+        // Older clients don't send `take_over`, and take ownership implicitly.
         let taken = apply(&team, "search", json!([monitor("api", "payments")]), json!({})).await;
         assert_eq!(taken["items"][0]["changes"], json!({ "applied_by": ["payments", "search"] }));
         assert_eq!(
@@ -59,7 +60,9 @@ async fn repositories_with_one_name_keep_their_own_resources() {
             let body = json!({ "repository": repository, "take_over": take_over, "prune": true });
             apply(&team, "git", json!([monitor(name, "")]), body).await
         };
-        // A repository claims what a released client made, and that client can still apply it.
+
+        // A repository adopts resources created by an older client that sends no repository name.
+        // That client can still apply them afterwards.
         send(None, "a", false).await;
         for repository in [Some("shop/git"), None] {
             assert_eq!(send(repository, "a", false).await["unchanged"], 1);
@@ -135,6 +138,7 @@ async fn viewer_compares_without_learning_secrets() {
             json!([monitor, { "kind": "Channel", "type": "pagerduty", "name": "a", "config": { "routing_key": token } }])
         };
         apply(&team, "git", files("right"), json!({})).await;
+
         for token in ["right", "wrong"] {
             let body = json!({ "source": "git", "resources": files(token), "dry_run": true });
             let shown = team.app.post("/api/v1/apply", &viewer, body).await.expect(200).json();
@@ -194,6 +198,7 @@ async fn gate_sends_no_secret_to_another_host() {
             json!([monitor("open", "x"), monitor("paused", ""), monitor("signed", "?token=abcd")]);
         files[1]["enabled"] = json!(false);
         apply(&team, "git", files, json!({})).await;
+
         let test = async |body: Value| team.app.post("/api/v1/tests", &team.editor, body).await;
         test(json!({ "labels": { "tier": "2" } })).await.expect(422).names("labels");
         let done = test(json!({ "labels": { "tier": "1" }, "base_url": "https://b.test" })).await;

@@ -1,4 +1,5 @@
-//! Planned work on status pages: from repeating windows, and cancelled.
+//! Tests for announcing and cancelling scheduled maintenance on status pages, including recurring
+//! windows.
 
 use hyperverge_control_scheduler::announcements;
 use hyperverge_control_services::notify::PendingSubscription;
@@ -7,7 +8,8 @@ use hyperverge_test_fixtures::editor::{Editor, HOUR_MS, id, page, time};
 use hyperverge_test_servers::back_ends::on_both;
 use serde_json::{Value, json};
 
-/// A page with a subscriber, and a nightly window that covers its monitor. Returns their paths.
+/// Creates a status page with one subscriber, and a daily maintenance window that covers its
+/// monitor. Returns the client and the paths of the page and the window.
 async fn with_window(store: Store) -> (Editor, String, String) {
     let editor = Editor::new(store).await;
     editor.monitor("db", json!({ "labels": { "team": "data" } })).await;
@@ -19,6 +21,7 @@ async fn with_window(store: Store) -> (Editor, String, String) {
     };
     let confirm = format!("/status/store/confirm/{}", asked.seal(&editor.app.shared.keys));
     editor.app.post(&confirm, "", Value::Null).await.expect(200);
+
     let mut window = String::new();
     for (team, hours) in [("other", 1), ("data", 2)] {
         let body = json!({ "name": "Internal name", "matchers": { "labels": { "team": team } },
@@ -28,7 +31,8 @@ async fn with_window(store: Store) -> (Editor, String, String) {
     (editor, path, window)
 }
 
-/// Runs the task as two replicas do. Returns the public posts, and how many messages are queued.
+/// Runs the announcement task twice concurrently, to simulate two replicas. Returns the public
+/// posts and the number of queued subscriber messages.
 async fn announced(editor: &Editor) -> (Vec<Value>, usize) {
     let shared = &editor.app.shared;
     tokio::try_join!(announcements::round(shared), announcements::round(shared)).unwrap();
@@ -52,6 +56,7 @@ async fn occurrence_is_announced_once_and_cancelled_with_its_window() {
             assert_eq!((posts.len(), messages), (1, 1), "{how}");
             assert_eq!((&posts[0]["title"], &posts[0]["parts"]), (&json!(title), &json!(["Shop"])));
         }
+
         editor.delete(&window).await;
         let (posts, messages) = announced(&editor).await;
         assert_eq!((&posts[0]["updates"][1]["cancelled"], messages), (&json!(true), 2));
@@ -73,10 +78,11 @@ async fn longer_or_later_window_changes_its_post_and_cancels_nothing() {
             let new =
                 editor.app.post(&format!("{window}/replace"), &editor.token, body).await.json();
             window = format!("/api/v1/maintenance-windows/{}", new["id"].as_str().unwrap());
+
             let (posts, messages) = announced(&editor).await;
             assert_eq!((posts.len(), messages), (1, updates));
             assert_eq!(posts[0]["id"], first[0]["id"]);
-            // The page has whole seconds.
+            // Ignore fractional seconds, which the status page omits.
             assert_eq!(posts[0]["ends_at"].as_str().unwrap()[..19], until.as_str().unwrap()[..19]);
             assert_eq!(posts[0]["updates"][updates - 1]["state"], "planned");
         }
@@ -90,6 +96,7 @@ async fn next_occurrence_replaces_a_past_one_and_a_deleted_post_stays_away() {
         let (editor, path, _) = with_window(store.clone()).await;
         editor.patch(&path, json!({ "maintenance": "unnamed" })).await;
         let (first, _) = announced(&editor).await;
+
         let mut tx = store.begin().await.unwrap();
         for yesterday in [
             "UPDATE status_announcements SET starts_at = starts_at - 86400000, ends_at = ends_at - 86400000",
@@ -98,6 +105,7 @@ async fn next_occurrence_replaces_a_past_one_and_a_deleted_post_stays_away() {
             tx.execute(yesterday, params![]).await.unwrap();
         }
         tx.commit().await.unwrap();
+
         let (next, messages) = announced(&editor).await;
         assert_eq!((next.len(), messages), (1, 1));
         assert_ne!(next[0]["id"], first[0]["id"]);
@@ -126,6 +134,7 @@ async fn work_is_cancelled_by_its_flag_or_by_an_end_before_its_start() {
                 .await
                 .expect(422)
                 .names("cancelled");
+
             (update["state"], update["cancelled"]) = (json!("over"), json!(flag));
             editor.app.post(&updates, &editor.token, update).await.expect(200);
             for path in ["/status/store", "/status/store.atom"] {

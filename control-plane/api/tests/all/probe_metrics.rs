@@ -1,4 +1,4 @@
-//! The newest results as Prometheus scrapes them.
+//! Tests for the Prometheus endpoint that exports the latest check results.
 
 use axum::body::Body;
 use base64::Engine;
@@ -17,7 +17,7 @@ use serde_json::json;
 const PATH: &str = "/api/v1/metrics/probes";
 const HOUR_MS: TimeDelta = TimeDelta::from_hours(1);
 
-/// Stores a result of `monitor` in `region` that started `age_ms` ago.
+/// Stores a failed check that started `age_ms` ago in `region`.
 async fn seen(
     app: &App,
     organisation_id: OrganisationId,
@@ -46,6 +46,7 @@ async fn seen(
         refusal: None,
     };
     assignments::assign(&mut tx, organisation_id, &[assignment]).await.unwrap();
+
     let origin = Origin {
         organisation_id,
         region_id: region.id,
@@ -113,7 +114,8 @@ async fn prometheus_signs_in_with_a_password() {
     by_password(&app, "ann@example.com", "something else").await.expect(401);
     by_password(&app, "ann@example.com", "something else").await.expect(429);
     by_password(&app, "", "").await.expect(401);
-    // A scraper with an old password keeps nobody out.
+
+    // Failed scrapes with an outdated password must not lock the user out of normal sign-in.
     let ann = json!({ "email": "ann@example.com", "password": PASSWORD });
     app.post("/auth/login", "", ann).await.expect(200);
 }

@@ -1,4 +1,5 @@
-//! What names a monitor, and what happens to it when the monitor is deleted.
+//! Tests for listing the resources that reference a monitor, and for how they behave once it is
+//! deleted.
 
 use hyperverge_test_fixtures::editor::{Editor, id, page};
 use hyperverge_test_fixtures::seed::opened;
@@ -17,6 +18,7 @@ async fn references_list_everything_that_names_the_monitor() {
         let child = editor.monitor("cart", json!({ "depends_on": ["shop"] })).await;
         editor.window(json!({ "labels": { "team": "shop" } })).await;
         editor.delete(&editor.silence(&["shop"]).await).await;
+
         let expected = json!({ "truncated": false, "items": [
             { "kind": "status-page", "id": id::<Uuid>(&page), "name": "store" },
             { "kind": "maintenance-window", "id": id::<Uuid>(&window), "name": "work" },

@@ -1,4 +1,4 @@
-//! References follow a renamed monitor.
+//! Tests that references to a monitor are updated when it is renamed.
 
 use http::Method;
 use hyperverge_control_core::ids::IncidentId;
@@ -45,6 +45,7 @@ async fn rename_changes_pages_windows_silences_and_dependents() {
             let log = editor.get(&format!("/api/v1/audit-log?subject={}", id::<Uuid>(path))).await;
             assert_eq!(log["items"][0]["action"], "changed", "{path}: {log}");
         }
+
         let shared = &editor.app.shared;
         let mut tx = shared.store.read().await.unwrap();
         let child = monitors::get(&mut tx, editor.organisation, id(&child)).await.unwrap().unwrap();
@@ -66,6 +67,7 @@ async fn references_stay_with_monitors_that_swap_names() {
         }
         assert_eq!(named(&editor, &window).await, json!(["b"]));
         assert_eq!(editor.get(&page).await["groups"][0]["parts"][0]["monitors"], json!(["b", "a"]));
+
         for (change, status, field) in [
             (json!({ "name": "a" }), 409, "name"),
             (json!({ "name": "c", "depends_on": ["b"] }), 422, "depends_on[0]"),
@@ -91,6 +93,7 @@ async fn rename_changes_only_the_open_incident_and_its_group() {
         let mut tx = store.begin().await.unwrap();
         tx.execute(GROUP, params![editor.organisation, id::<IncidentId>(&incident)]).await.unwrap();
         tx.commit().await.unwrap();
+
         let incident = format!("/api/v1/incidents/{incident}");
         let monitor = format!("/api/v1/monitors/{monitor}");
         editor.rename(&monitor, "new").await;
@@ -102,6 +105,7 @@ async fn rename_changes_only_the_open_incident_and_its_group() {
         let texts = ["cause_value", "summary"].map(|name| group[0].get::<String>(name).unwrap());
         assert_eq!(texts, ["new", "2 monitors that depend on new are down"]);
         drop(tx);
+
         editor.patch(&monitor, json!({ "enabled": false })).await;
         editor.rename(&monitor, "newer").await;
         assert_eq!(editor.get(&incident).await["subject"]["name"], "new");
@@ -121,10 +125,13 @@ async fn file_with_the_old_name_still_applies() {
             editor.get("/api/v1/maintenance-windows").await["items"][0]["matchers"]["monitors"]
                 .clone()
         };
+
         editor.rename(&monitor, "new").await;
         assert_eq!(editor.apply(json!([window])).await, json!([]));
         assert_eq!(names().await, json!(["new"]));
-        // Once the files make a monitor with the old name, the window means that one.
+
+        // Once a new monitor is created with the old name, the window refers to that monitor
+        // instead.
         let old = json!({ "kind": "Monitor", "name": "old", "target": "https://example.com/" });
         editor.apply(json!([window, old])).await;
         assert_eq!(names().await, json!(["old"]));

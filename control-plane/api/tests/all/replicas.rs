@@ -1,5 +1,5 @@
-//! Many at once, on both back ends: what races in one process races between
-//! replicas too, and the database decides.
+//! Tests that the database resolves races between concurrent requests, whether they reach the same
+//! replica or different ones. Runs on both SQLite and PostgreSQL.
 
 use axum::body::Body;
 use futures_util::future::join_all;
@@ -11,7 +11,7 @@ use hyperverge_test_fixtures::seed::{enrolled, opened};
 use hyperverge_test_servers::back_ends::on_both;
 use serde_json::{Value, json};
 
-/// Two replicas over one database, as one installation has them.
+/// Creates two replicas that share a database.
 fn replicas(store: &Store) -> [App; 2] {
     let first = App::over(store.clone());
     let second = App::beside(&first);
@@ -84,7 +84,7 @@ async fn the_database_decides_every_race() {
         let regions = apps[1].get("/api/v1/regions", token).await.expect(200).json();
         assert_eq!(regions["items"].as_array().unwrap().len(), 1);
 
-        // A session that one replica ends is over on the other.
+        // Signing out on one replica also invalidates the session on the other.
         apps[0].post("/auth/logout", token, Value::Null).await.expect(204);
         apps[1].get("/monitors", token).await.expect(401);
     })
@@ -128,7 +128,7 @@ async fn every_list_and_read_answers_on_both() {
     .await;
 }
 
-/// Whatever wins, no route and no monitor is left that names a channel nobody has.
+/// Whichever request wins the race, no route or monitor may be left referencing a deleted channel.
 #[tokio::test]
 async fn a_channel_does_not_go_while_it_becomes_named() {
     on_both(async |store| {
@@ -144,6 +144,7 @@ async fn a_channel_does_not_go_while_it_becomes_named() {
             let route = json!({ "name": name, "channels": [name] });
             let monitor =
                 json!({ "name": name, "target": "https://example.com/", "notify": [name] });
+
             let (deleted, routed, monitored) = futures_util::join!(
                 apps[0].call(http::Method::DELETE, &channel, token, Value::Null),
                 apps[1].post("/api/v1/routes", token, route),
@@ -165,6 +166,7 @@ async fn an_incident_has_one_handler_and_no_gaps_in_its_timeline() {
         let (incident, _) = opened(&apps[0], organisation, "checkout").await;
         let path = format!("/api/v1/incidents/{incident}");
         let (acknowledge, comments) = (format!("{path}/acknowledge"), format!("{path}/comments"));
+
         let acknowledged = join_all((0..6).map(|n| {
             let token = if n % 3 == 0 { &token } else { &other };
             apps[n % 2].post(&acknowledge, token, Value::Null)
@@ -173,12 +175,14 @@ async fn an_incident_has_one_handler_and_no_gaps_in_its_timeline() {
             (0..6).map(|n| apps[n % 2].post(&comments, &token, json!({ "text": format!("{n}") }))),
         );
         let (acknowledged, written) = futures_util::join!(acknowledged, written);
+
         assert!(written.iter().all(|answer| answer.status == 201), "{written:?}");
         let by = acknowledged[0].json()["acknowledged_by"].clone();
         assert!(by["id"].is_string());
         for answer in acknowledged {
             assert_eq!(answer.expect(200).json()["acknowledged_by"], by);
         }
+
         let timeline = apps[1].get(&format!("{path}/timeline"), &token).await.expect(200).json();
         let numbers: Vec<i64> = timeline["items"]
             .as_array()

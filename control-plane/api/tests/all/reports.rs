@@ -1,4 +1,4 @@
-//! Reports and corrections.
+//! Tests for uptime reports and manual corrections.
 
 use hyperverge_control_core::ids::ProcessId;
 use hyperverge_control_core::time::{TimeDelta, Timestamp};
@@ -9,8 +9,8 @@ use hyperverge_test_fixtures::editor::{HOUR_MS, page};
 use hyperverge_test_servers::back_ends::on_both;
 use serde_json::{Value, json};
 
-/// A period of 100 hours. `cart` is down in its hours 10 and 11, and has no data in the last 20.
-/// Returns its start, and its query.
+/// Sets up 100 hours of history in which `cart` is down during hours 10 and 11, and has no data for
+/// the last 20 hours. Returns the fixture, the start time and a query string for the period.
 async fn with_outage(store: Store) -> (Checked, Timestamp, String) {
     let checked = Checked::new(store).await;
     let start = checked.now().await.floor(24 * HOUR_MS) - 6 * 24 * HOUR_MS + HOUR_MS;
@@ -33,6 +33,7 @@ async fn report_stays_after_rename_relabel_and_deletion() {
                 )
                 .await;
         }
+
         let path = format!("reports?{period}&label=team:shop");
         let before = checked.get(&path).await;
         let (total, objectives) = (&before["total"], &before["objectives"]);
@@ -61,7 +62,9 @@ async fn report_stays_after_rename_relabel_and_deletion() {
         let mut after = checked.get(&path).await;
         assert!(after["monitors"][0]["deleted_at"].take().is_string());
         assert_eq!(after, before);
-        // Both monitors have had both labels, but `docs` judges other times than this report.
+
+        // Each monitor has had both labels at some point, but the `docs` SLO is excluded because it
+        // covers different periods from this report.
         let present = checked.get(&format!("reports?from={start}&to=now&label=team:shop")).await;
         assert_eq!(
             json!([present["objectives"][0]["name"], present["objectives"][1]]),
@@ -79,6 +82,7 @@ async fn checks_at_the_edges_count_alike_before_and_after_packing() {
             checked.next_at = start + hour * HOUR_MS - 3 * STEP_MS;
             checked.slow(10, slow, &[0]).await;
         }
+
         for _ in 0..2 {
             let report = checked.get(&format!("reports?{period}&monitor=cart")).await;
             let checks = &report["total"]["checks"];
@@ -86,6 +90,7 @@ async fn checks_at_the_edges_count_alike_before_and_after_packing() {
             for (quantile, ms) in [("p95_ms", 100.0), ("p99_ms", 2_620.0)] {
                 assert!((checks[quantile].as_f64().unwrap() / ms - 1.0).abs() < 0.02, "{checks}");
             }
+
             let mut tx = checked.scene.begin().await;
             tx.execute("UPDATE series SET compacted_at = 0", Vec::new()).await.unwrap();
             tx.commit().await.unwrap();
@@ -109,12 +114,14 @@ async fn corrections_show_everywhere_beside_the_measured_figure() {
             checked.call("POST corrections", correction, 201).await;
         }
         checked.call("PATCH monitors/cart", json!({ "name": "basket", "labels": null }), 200).await;
+
         let path = format!("history?{period}&monitor={}", checked.monitors[0]);
         let history = checked.get(&path).await["items"][0].take();
         assert_eq!(
             json!([history["time"]["uptime"], history["measured"]["time"]["uptime"]]),
             json!([0.795_918, 0.975])
         );
+
         let report = checked.get(&format!("reports?{period}&monitor=basket")).await;
         assert_eq!(
             (&report["total"]["time"], &report["total"]["measured"]),
@@ -126,10 +133,12 @@ async fn corrections_show_everywhere_beside_the_measured_figure() {
             .iter()
             .map(|it| json!([it["counted_seconds"], it["added"]]));
         assert_eq!(Value::from_iter(outages), json!([[0.0, false], [36_000.0, true]]));
+
         let page = checked.app.get("/status/store", "").await.expect(200).text;
         for shown in ["80.00%", "Measured uptime: 97.64%", "&lt;i&gt;why"] {
             assert!(page.contains(shown), "{shown} is missing in {page}");
         }
+
         for one in history["corrections"].as_array().unwrap() {
             checked
                 .call(
@@ -155,6 +164,7 @@ async fn text_stays_text_and_public_report_has_no_internal_name() {
         checked.call("POST objectives", json!({ "name": "cart-up", "title": text, "monitors": ["cart"], "target": 99 }), 201).await;
         let correction = json!({ "kind": "outage", "monitors": ["wiki"], "reason": text, "starts_at": start, "ends_at": start + TimeDelta::from_millis(1) });
         checked.call("POST corrections", correction, 201).await;
+
         let tables = ["monitors", "labels", "regions", "objectives", "outages", "corrections"];
         let tables = tables.map(|table| (format!("csv&table={table}"), "\"'=1+1,\"\"<script>\""));
         let others = [("html".to_owned(), "=1+1,&quot;&lt;script&gt;"), ("json".to_owned(), "=1+1,\\\"<script>")];

@@ -1,4 +1,4 @@
-//! What regions see, now and before.
+//! Tests for a monitor's current region states and check result history.
 
 use http::Method;
 use hyperverge_control_core::ids::{MonitorId, OrganisationId};
@@ -12,7 +12,7 @@ use uuid::Uuid;
 
 const DUE_US: TimestampMicros = TimestampMicros::from_micros(1_769_860_800_000_000);
 
-/// A monitor in two regions, with three results from each: its id.
+/// Creates a monitor with three results in each of two regions, and returns its ID.
 pub(crate) async fn watched(app: &App, organisation: OrganisationId, token: &str) -> String {
     let monitor = json!({ "name": "checkout", "target": "https://example.com/" });
     let made = app.post("/monitors", token, monitor).await.expect(201).json();
@@ -120,10 +120,12 @@ async fn a_region_that_nobody_watches_from_is_unknown_and_says_so() {
             assert!(item.as_object().unwrap().contains_key(field), "{field}");
         }
     }
+
     let overview = app.get("/api/v1/overview", &token).await.expect(200).json();
     let row = &overview["items"][0];
     assert_eq!((&row["id"], &row["name"]), (&json!(id), &json!("checkout")));
     assert_eq!(row["items"], seen["items"]);
+
     let mut tx = app.shared.store.read().await.unwrap();
     let id: MonitorId = id.parse().unwrap();
     let now = tx.now().await.unwrap();

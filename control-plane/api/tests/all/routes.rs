@@ -1,4 +1,5 @@
-//! Routes: made, changed, tried out, and what may not go while one names it.
+//! Tests for managing and testing notification routes, and for protecting the channels that they
+//! reference.
 
 use axum::body::Body;
 use http::{Method, Request};
@@ -20,7 +21,7 @@ async fn route(app: &App, token: &str, body: Value) -> String {
     format!("/api/v1/routes/{}", made["id"].as_str().unwrap())
 }
 
-/// The request with `If-Match`; its status.
+/// Sends a request with an `If-Match` header and returns the status code.
 async fn guarded(app: &App, method: &str, path: &str, token: &str, tag: &str, body: Value) -> u16 {
     let request = Request::builder()
         .method(method)

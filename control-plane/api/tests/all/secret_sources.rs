@@ -1,4 +1,5 @@
-//! Named secrets that come from a file: what may be read, refreshes, and the warning.
+//! Tests for file-backed secrets, covering path restrictions, refreshes and the incident opened
+//! when a refresh fails.
 
 use super::named_secrets::{PATH, Team};
 use hyperverge_control_base::settings::Settings;
@@ -29,6 +30,7 @@ async fn organisation_reads_only_its_own_paths() {
         fs::write(&other, "b").unwrap();
         std::os::unix::fs::symlink(&other, own.join("link")).unwrap();
         allow(&team, &own);
+
         let create = async |token: &str, file: &Path| {
             team.app.post("/api/v1/secrets", token, secret(file)).await
         };
@@ -37,6 +39,7 @@ async fn organisation_reads_only_its_own_paths() {
         {
             create(&team.admin, &file).await.expect(422).names("source");
         }
+
         let (_, stranger) = team.app.organisation().await;
         create(&stranger, &own.join("token")).await.expect(422).names("source");
         create(&team.admin, &own.join("token")).await.expect(201);

@@ -1,4 +1,5 @@
-//! Secrets of monitors and channels: never shown, kept by their marker, sent nowhere new.
+//! Tests that monitor and channel secrets are always redacted, are preserved by the `__redacted__`
+//! placeholder, and can't be redirected to a new destination.
 
 use http::Method;
 use hyperverge_control_core::ids::OrganisationId;
@@ -42,7 +43,7 @@ async fn made(monitor: Value) -> Made {
 }
 
 impl Made {
-    /// What agents are told, as the planner reads it.
+    /// Returns the decrypted specification that the planner would send to agents.
     async fn stored(&self) -> Value {
         let id = self.shown["id"].as_str().unwrap().parse().unwrap();
         let mut tx = self.app.shared.store.read().await.unwrap();
@@ -56,7 +57,7 @@ impl Made {
         serde_json::to_value(whole).unwrap()
     }
 
-    /// The specification as it was shown.
+    /// Returns the specification from the API response, without server-managed fields.
     fn spec(&self) -> Value {
         let mut spec = self.shown.clone();
         for name in ["id", "revision", "created_at", "updated_at", "state"] {
@@ -90,6 +91,7 @@ async fn what_was_read_can_be_written_back() {
     let mut spec = made.spec();
     let answer = made.app.call(Method::PUT, &made.path, &made.editor, spec.clone()).await;
     assert_eq!(answer.expect(200).json()["revision"], 1, "nothing changed");
+
     spec["interval"] = json!("30s");
     made.app.call(Method::PUT, &made.path, &made.editor, spec).await.expect(200);
     let patch = json!({"http": {"headers": {"Accept": "text/html"}, "auth": {"basic": {"password": MARKER}}}});
@@ -98,9 +100,11 @@ async fn what_was_read_can_be_written_back() {
     expected["interval"] = json!("30s");
     expected["http"]["headers"]["Accept"] = json!("text/html");
     assert_eq!(made.stored().await, expected);
+
     let patch = json!({"http": {"auth": {"basic": {"password": "another"}}}});
     made.app.call(Method::PATCH, &made.path, &made.editor, patch).await.expect(200);
     assert_eq!(made.stored().await["http"]["auth"]["basic"]["password"], "another");
+
     let patch = json!({"http": {"auth": {"bearer": "a-token"}}});
     made.app.call(Method::PATCH, &made.path, &made.editor, patch).await.expect(200);
     assert_eq!(made.stored().await["http"]["auth"], json!({"bearer": "a-token"}));
@@ -115,7 +119,7 @@ async fn a_new_monitor_needs_the_secrets_themselves() {
     refused.names("http.auth.basic.password").names("target").names("http.body");
 }
 
-/// Who may edit a monitor and does not know its secret gets it sent nowhere new.
+/// An editor who doesn't know a secret must not be able to redirect it to a new destination.
 #[tokio::test]
 async fn each_field_that_decides_who_receives_a_secret_asks_for_it_again() {
     let made = made(monitor()).await;
@@ -134,6 +138,7 @@ async fn each_field_that_decides_who_receives_a_secret_asks_for_it_again() {
     ] {
         let refused = made.app.call(Method::PATCH, &made.path, &made.editor, patch.clone()).await;
         refused.expect(422).names("http.auth.basic.password").names("http.headers.X-Api-Key");
+
         let mut spec = made.spec();
         for (section, value) in patch.as_object().unwrap() {
             match value.as_object() {
@@ -147,7 +152,8 @@ async fn each_field_that_decides_who_receives_a_secret_asks_for_it_again() {
         refused.expect(422).names("http.auth.basic.password");
         assert_eq!(made.stored().await, before, "{patch}");
     }
-    // Who knows them, or gives them up, may change everything.
+
+    // The destination can be changed if the secrets are supplied again or removed.
     let mut moved = monitor();
     moved["target"] = json!("https://example.org/health");
     made.app.call(Method::PUT, &made.path, &made.editor, moved).await.expect(200);
@@ -163,6 +169,7 @@ async fn a_webhook_keeps_its_key_and_its_host() {
     let channel = made.app.post("/api/v1/channels", &made.editor, channel).await.expect(201).json();
     let shown = format!("https://example.com/in?token={MARKER}");
     assert_eq!(channel["config"]["url"], shown);
+
     let path = format!("/api/v1/channels/{}", channel["id"].as_str().unwrap());
     let same = json!({"config": channel["config"]});
     made.app.call(Method::PATCH, &path, &made.editor, same).await.expect(200);
@@ -201,12 +208,14 @@ async fn a_slack_webhook_is_secret_as_a_whole() {
         serde_json::to_value(whole_config(&made.app.shared.keys, &stored).unwrap()).unwrap()
     };
     assert_eq!(whole().await, json!({"url": url}));
+
     for elsewhere in
         ["https://chat.example.com", "http://hooks.slack.com", "https://hooks.slack.com/services"]
     {
         let moved = json!({"config": {"url": format!("{elsewhere}/{MARKER}")}});
         patch(moved).await.expect(422).names("config.url");
     }
+
     let mut copy = read.clone();
     copy["name"] = json!("copy");
     made.app.post("/api/v1/channels", &made.editor, copy).await.expect(422).names("config.url");

@@ -1,4 +1,4 @@
-//! Wrong guesses slow down who guesses, and keep nobody else out.
+//! Tests that failed sign-ins throttle the offending client without locking out other users.
 
 use axum::body::Body;
 use axum::extract::ConnectInfo;
@@ -12,10 +12,10 @@ use std::net::{IpAddr, SocketAddr};
 const PROXY: &str = "10.0.0.1";
 const ANN: &str = "192.0.2.1";
 const STRANGER: &str = "198.51.100.1";
-/// More than one network may try in a minute.
+/// Enough attempts to exceed the per-minute limit for a single network.
 const GUESSES: u32 = 20;
 
-/// An installation behind a proxy, whose owner is ann.
+/// Creates an app that trusts the given proxies, and registers `ann@example.com` as its owner.
 async fn installation(trusted_proxies: &[&str]) -> App {
     let app = App::new().await;
     let mut settings = Settings::clone(&app.shared.settings());
@@ -26,7 +26,7 @@ async fn installation(trusted_proxies: &[&str]) -> App {
     app
 }
 
-/// The status of a sign-in through `peer`, which says that the client is `client`.
+/// Signs in from `peer` with `X-Forwarded-For` set to `client`, and returns the status code.
 async fn sign_in(app: &App, peer: &str, client: &str, email: &str, password: &str) -> u16 {
     let peer = SocketAddr::new(peer.parse::<IpAddr>().unwrap(), 4711);
     let body = json!({ "email": email, "password": password }).to_string();
@@ -37,7 +37,8 @@ async fn sign_in(app: &App, peer: &str, client: &str, email: &str, password: &st
     app.send(request.body(Body::from(body)).unwrap()).await.status.as_u16()
 }
 
-/// Wrong passwords for `GUESSES` accounts, which is more than one network may try.
+/// Tries a wrong password against `GUESS_COUNT` accounts, and asserts that the rate limit is
+/// reached.
 async fn guess_until_refused(app: &App, peer: &str, client: impl Fn(u32) -> String) {
     let mut statuses = Vec::new();
     for n in 0..GUESSES {
@@ -73,7 +74,8 @@ async fn a_known_account_signs_in_beside_a_guesser_at_the_same_address() {
 async fn an_account_that_is_guessed_from_everywhere_signs_in_from_its_known_address() {
     let app = installation(&[PROXY]).await;
     assert_eq!(sign_in(&app, PROXY, ANN, "ann@example.com", PASSWORD).await, 200);
-    // A replica has the same database and a memory of its own, as after a restart.
+    // Repeat on a replica, which shares the database but has fresh in-memory state, like a
+    // restarted process.
     for app in [&app, &App::beside(&app)] {
         let mut statuses = Vec::new();
         for n in 0..2 * GUESSES {

@@ -1,4 +1,5 @@
-//! What holds for every answer: form of errors, headers, limits.
+//! Tests for behaviour common to all endpoints: the error format, response headers and request
+//! limits.
 
 use axum::body::Body;
 use http::header::CONTENT_TYPE;
@@ -15,6 +16,7 @@ async fn an_unknown_path_and_a_wrong_method_are_problems() {
     assert_eq!(problem["status"], 404);
     assert_eq!(problem["type"], "urn:hyperverge:problem:not-found");
     assert_eq!(problem["instance"], answer.headers["x-request-id"].to_str().unwrap());
+
     let answer = app.call(Method::PUT, "/auth/login", "", json!({})).await.expect(405);
     assert_eq!(answer.headers["allow"], "POST");
     assert_eq!(answer.json()["title"], "Method not allowed");
@@ -30,6 +32,7 @@ async fn every_answer_carries_the_security_headers_and_an_id() {
     let policy = answer.headers["content-security-policy"].to_str().unwrap();
     assert!(policy.starts_with("default-src 'none'") && !policy.contains("unsafe"));
     assert!(!answer.headers.contains_key("strict-transport-security"));
+
     let request = Request::get("/nowhere").header("x-request-id", "<script>");
     let answer = app.send(request.body(Body::empty()).unwrap()).await;
     assert_ne!(answer.headers["x-request-id"], "<script>");

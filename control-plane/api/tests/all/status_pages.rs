@@ -1,4 +1,4 @@
-//! Status pages as visitors get them.
+//! Tests for the public view of status pages.
 
 use http::Method;
 use hyperverge_test_fixtures::app::App;
@@ -13,6 +13,7 @@ async fn a_page_that_is_not_published_or_not_there_is_nowhere() {
     for path in ["/status/draft", "/status/draft.json", "/status/nobody", "/status/draft.exe"] {
         app.get(path, "").await.expect(404);
     }
+
     let (_, other) = app.organisation().await;
     app.post("/api/v1/status-pages", &other, draft).await.expect(409).names("name");
     let unknown =
@@ -33,6 +34,7 @@ async fn planned_work_and_past_incidents_are_told_from_what_is_under_way() {
     let planned = json!({ "page": "acme", "kind": "maintenance", "title": "Database move",
         "parts": ["Search"], "starts_at": "2998-01-01T00:00:00Z", "ends_at": "2998-01-01T02:00:00Z" });
     app.post("/api/v1/status-posts", &owner, planned).await.expect(201);
+
     let incident = json!({ "page": "acme", "kind": "incident", "title": "Search was slow" });
     let made = app.post("/api/v1/status-posts", &owner, incident).await.expect(201).json();
     let path = format!("/api/v1/status-posts/{}/updates", made["id"].as_str().unwrap());
@@ -41,6 +43,7 @@ async fn planned_work_and_past_incidents_are_told_from_what_is_under_way() {
     let over = json!({ "state": "over", "text": "It is fast again." });
     let post = app.post(&path, &owner, over).await.expect(200).json();
     assert_eq!(post["updates"][0]["state"], "over");
+
     let html = app.get("/status/acme", "").await.expect(200).text;
     let place = |text: &str| html.find(text).unwrap_or_else(|| panic!("{text}: {html}"));
     assert!(place("Everything is up") < place("Planned work</h2>"));

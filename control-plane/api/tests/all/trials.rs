@@ -1,5 +1,5 @@
-//! Checks of monitors that nobody has saved, as far as they go without an agent. `console.rs` of the scenarios
-//! makes real ones.
+//! Tests for one-off checks of unsaved monitors, limited to the cases that need no agent. The
+//! `console.rs` end-to-end scenario covers real checks.
 
 use axum::body::Body;
 use http::Request;
@@ -26,11 +26,15 @@ async fn a_region_that_cannot_check_says_why() {
         WHERE region_id = (SELECT id FROM regions WHERE name = 'old')";
     tx.execute(heard, params![now]).await.unwrap();
     tx.commit().await.unwrap();
+
     let seen = app.post("/api/v1/checks", &token, shop()).await.expect(200).json();
-    let why = |region, why| json!({ "region": region, "why": why });
+    let missing_region = |name, reason| json!({ "region": name, "why": reason });
     let missing = [
-        why("away", "it has no agent online"),
-        why("old", "its agents are too old to check without a saved monitor: upgrade them"),
+        missing_region("away", "it has no agent online"),
+        missing_region(
+            "old",
+            "its agents are too old to check without a saved monitor: upgrade them",
+        ),
     ];
     assert_eq!(seen, json!({ "verdict": "unknown", "items": [], "missing": missing }));
 }

@@ -1,4 +1,4 @@
-//! Monthly maintenance windows, and changes after saving.
+//! Tests for monthly maintenance windows, and for replacing an existing window.
 
 use hyperverge_test_fixtures::editor::Editor;
 use hyperverge_test_servers::back_ends::on_both;

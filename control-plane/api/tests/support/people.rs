@@ -1,4 +1,4 @@
-//! Helpers for tests of logins and invitations.
+//! Helpers for sign-in and invitation tests.
 
 use hyperverge_test_fixtures::app::{Answer, App};
 use serde_json::{Value, json};
@@ -10,7 +10,7 @@ pub(crate) async fn sign_in(app: &App, email: &str, password: &str, code: &str) 
     app.post("/auth/login", "", body).await
 }
 
-/// The part of a link behind its `#`.
+/// Extracts the token from a link's URL fragment.
 pub(crate) fn token_of(link: &Value) -> String {
     link.as_str().unwrap().split_once('#').unwrap().1.to_owned()
 }

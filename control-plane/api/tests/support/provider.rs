@@ -1,4 +1,4 @@
-//! An OpenID Connect provider that says what a test wants, and an API that trusts it.
+//! A mock OpenID Connect provider, and a test app configured to trust it.
 
 use axum::body::Body;
 use axum::extract::State;
@@ -24,22 +24,22 @@ const SECRET: &str = "a client secret";
 pub(crate) const ANN: &str = "ann@example.com";
 pub(crate) const OWNER: &str = "owner@example.com";
 
-/// What the provider answers.
+/// Controls the mock provider's responses.
 #[derive(Default)]
 pub(crate) struct Script {
     issuer: String,
     nonce: String,
     pub(crate) id_token: Value,
-    /// Null: UserInfo fails.
+    /// The UserInfo response. If null, the endpoint returns an error.
     pub(crate) user_info: Value,
-    /// The only refresh token that works. Each use replaces it.
+    /// The only valid refresh token, which is rotated on each use.
     pub(crate) refresh_token: Option<String>,
-    /// The status and body with which a refresh fails.
+    /// If set, refresh requests fail with this status and body.
     pub(crate) failure: Option<(u16, Value)>,
     pub(crate) refreshes: usize,
 }
 
-/// An installation whose provider makes the group `ops` admins, and `dev` editors.
+/// A test app with SSO configured to map the `ops` group to admins and the `dev` group to editors.
 pub(crate) struct Company {
     pub(crate) app: App,
     pub(crate) organisation: OrganisationId,
@@ -47,7 +47,7 @@ pub(crate) struct Company {
     script: Arc<Mutex<Script>>,
 }
 
-/// The claims of somebody with a verified address.
+/// Returns the claims for a user with a verified email address.
 pub(crate) fn person(name: &str, groups: &[&str]) -> Value {
     json!({ "sub": name, "email": format!("{name}@example.com"), "email_verified": true, "groups": groups })
 }
@@ -66,6 +66,7 @@ async fn token(
         }
         script.refresh_token = Some(format!("{sent}+"));
     }
+
     let now = clock::wall_ms().as_secs();
     let mut claims = json!({ "iss": script.issuer, "aud": "hyperverge", "iat": now, "exp": now + 60, "nonce": script.nonce });
     claims.as_object_mut().unwrap().extend(script.id_token.as_object().unwrap().clone());
@@ -101,6 +102,7 @@ impl Company {
             "userinfo_endpoint": format!("{issuer}/info"), "jwks_uri": format!("{issuer}/keys"), "response_types_supported": ["code"],
             "subject_types_supported": ["public"], "id_token_signing_alg_values_supported": ["HS256"],
         });
+
         let script = Arc::new(Mutex::new(Script { issuer: issuer.clone(), ..Script::default() }));
         let routes = Router::new()
             .route("/.well-known/openid-configuration", get(Json(metadata)))
@@ -108,6 +110,7 @@ impl Company {
             .route("/token", post(token))
             .route("/info", get(user_info));
         tokio::spawn(axum::serve(listener, routes.with_state(script.clone())).into_future());
+
         let registered =
             app.post("/auth/register", "", json!({ "email": OWNER, "password": PASSWORD })).await;
         let organisation =
@@ -131,13 +134,13 @@ impl Company {
         self.script.lock().unwrap()
     }
 
-    /// The ID token and UserInfo both have `claims`.
+    /// Sets the claims returned in both the ID token and the UserInfo response.
     pub(crate) fn say(&self, claims: Value) {
         let mut script = self.script();
         (script.id_token, script.user_info) = (claims.clone(), claims);
     }
 
-    /// The access token of a sign-in with `claims`, or the reason for its refusal.
+    /// Signs in with `claims`, returning the access token or the reason for rejection.
     pub(crate) async fn sign_in(&self, claims: Value) -> Result<String, String> {
         self.say(claims);
         self.sign_in_by_script().await
@@ -148,7 +151,8 @@ impl Company {
         self.come_back(begun.headers[LOCATION].to_str().unwrap(), &begun.headers).await
     }
 
-    /// Goes to `url` with the cookie in `headers`, and returns as a browser would.
+    /// Simulates a browser visiting the authorisation `url` and returning to the callback with the
+    /// cookie from `headers`.
     pub(crate) async fn come_back(&self, url: &str, headers: &HeaderMap) -> Result<String, String> {
         self.script().nonce = parameter(url, "nonce").unwrap();
         let path =
@@ -158,13 +162,14 @@ impl Company {
         if let Some(why) = parameter(back.headers[LOCATION].to_str().unwrap(), "refused") {
             return Err(why);
         }
+
         let request = Request::post("/api/v1/auth/refresh").header(COOKIE, cookie(&back.headers));
         let request = request.header(CONTENT_TYPE, "application/json").body(Body::from("{}"));
         let pair = self.app.send(request.unwrap()).await.expect(200).json();
         Ok(pair["access_token"].as_str().unwrap().to_owned())
     }
 
-    /// The role of a token's bearer. Empty if the token is refused.
+    /// Returns the role granted by `token`, or an empty string if the token is rejected.
     pub(crate) async fn role(&self, token: &str) -> String {
         self.app.get("/api/v1/me", token).await.json()["role"]
             .as_str()
@@ -172,7 +177,7 @@ impl Company {
             .to_owned()
     }
 
-    /// A person as admins see them.
+    /// Returns a user's entry in `GET /people`.
     pub(crate) async fn member(&self, email: &str) -> Value {
         let people = self.app.get("/api/v1/people", &self.owner).await.expect(200).json();
         people["items"]
@@ -203,13 +208,13 @@ impl Company {
         tx.commit().await.unwrap();
     }
 
-    /// Lets 25 hours pass, and runs the daily check.
+    /// Simulates 25 hours passing, then runs the daily SSO account check.
     pub(crate) async fn next_day(&self) {
         self.execute("UPDATE identities SET check_at = check_at - 90000000, confirmed_at = confirmed_at - 90000000").await;
         daily::round(&self.app.shared, &CancellationToken::new()).await.unwrap();
     }
 
-    /// The audit log, the oldest entry first, each as actor, action and subject.
+    /// Returns the audit log, oldest first, with each entry formatted as `actor action subject`.
     pub(crate) async fn audit_log(&self) -> Vec<String> {
         let log = self.app.get("/api/v1/audit-log?limit=200", &self.owner).await.expect(200).json();
         let line = |entry: &Value| {
@@ -219,7 +224,8 @@ impl Company {
     }
 }
 
-/// Ann has signed in with a refresh token, and has an API token.
+/// Creates a fixture with an admin who signed in through SSO and received a refresh token. Also
+/// returns an API token owned by that admin.
 pub(crate) async fn with_ann() -> (Company, String) {
     let company = Company::new(App::new().await).await;
     company.script().refresh_token = Some("first".into());

@@ -1,4 +1,4 @@
-//! Account emails and two-factor authentication, against aiosmtpd and pyotp.
+//! Tests for account emails and two-factor authentication, using `aiosmtpd` and `pyotp`.
 
 use crate::support::people::stranger;
 use crate::support::people::{NEXT, sign_in, token_of};
@@ -22,12 +22,12 @@ async fn mail_server(app: &App) -> SmtpServer {
     server
 }
 
-/// The subject of the next mail.
+/// Waits for the next email and returns its subject.
 async fn subject_of(server: &mut SmtpServer) -> String {
     server.next().await.headers["subject"].as_str().unwrap().to_owned()
 }
 
-/// Returns an access token and a recovery code.
+/// Enables 2FA for a user. Returns an access token and a recovery code.
 async fn turn_on_second_factor(app: &App, email: &str) -> (String, String) {
     let token = app.login(email).await["access_token"].as_str().unwrap().to_owned();
     let made = app.post("/api/v1/me/second-factor", &token, json!({ "password": PASSWORD })).await;
@@ -44,25 +44,28 @@ async fn invitation_names_the_person_behind_a_token_in_mail_and_page() {
     let inviter = app.get("/api/v1/me", &owner).await.expect(200).json()["email"].clone();
     let program = json!({ "name": "onboarding", "role": "admin" });
     let program = app.post("/api/v1/api-tokens", &owner, program).await.expect(201).json();
+
     for caller in [owner.as_str(), program["token"].as_str().unwrap()] {
         let ann = json!({ "email": "ann@example.com", "role": "editor" });
         let link = app.post("/api/v1/people", caller, ann).await.expect(201).json();
         let text = mails.next().await.text;
         assert!(text.contains(&format!("{} has invited you", inviter.as_str().unwrap())), "{text}");
+
         let body = json!({ "token": token_of(&link["invitation"]) });
-        // Reading does not use the invitation up.
+        // Viewing the invitation must not consume it.
         for _ in 0..2 {
             let read = app.post("/api/v1/auth/invitation", "", body.clone()).await;
             let read = read.expect(200).json();
             assert_eq!((&read["invited_by"], &read["role"]), (&inviter, &json!("editor")));
         }
+
         let withdrawal = "/api/v1/people/invitations/ann@example.com";
         app.call(Method::DELETE, withdrawal, &owner, Value::Null).await.expect(204);
         app.post("/api/v1/auth/invitation", "", body).await.expect(410);
     }
 }
 
-/// What another implementation, `pyotp`, makes of the secret now.
+/// Generates the current TOTP code using `pyotp`, an independent implementation.
 fn authenticator(secret: &str) -> String {
     let python = std::env::var("HYPERVERGE_TEST_PYTHON").unwrap();
     let program = "import pyotp, sys; print(pyotp.TOTP(sys.argv[1]).now())";
@@ -154,6 +157,7 @@ async fn admin_resets_a_lost_second_factor() {
     let mut mails = mail_server(app).await;
     let (session, _) = turn_on_second_factor(app, &email).await;
     mails.next().await;
+
     let path = format!("{}/second-factor", company.path_of(&email).await);
     app.call(Method::DELETE, &path, &session, Value::Null).await.expect(403);
     app.call(Method::DELETE, &path, &company.owner, Value::Null).await.expect(204);
@@ -172,6 +176,7 @@ async fn address_reaches_no_owner_no_second_factor_and_no_other_organisation() {
     let (_, foreign) = app.person(elsewhere, Role::Admin).await;
     company.sign_in(person("ann", &["ops"])).await.unwrap();
     company.execute("UPDATE users SET link_until = 9000000000000").await;
+
     for (email, verified) in [
         (OWNER, Value::Null),
         (&guarded, json!(true)),
@@ -181,6 +186,7 @@ async fn address_reaches_no_owner_no_second_factor_and_no_other_organisation() {
         let refused = company.sign_in(stranger(email, verified)).await;
         assert!(refused.is_err(), "{email}");
     }
+
     let log = company.audit_log().await;
     assert_eq!(log.iter().filter(|line| line.contains("was refused")).count(), 4, "{log:?}");
 }
@@ -192,6 +198,7 @@ async fn older_account_links_once_with_a_mail_and_the_role_of_the_provider() {
     let (_, email) = company.app.person(company.organisation, Role::Admin).await;
     let why = company.sign_in(stranger(&email, Value::Null)).await.unwrap_err();
     assert!(why.ends_with("to the subject stranger"), "{why}");
+
     company.execute("UPDATE users SET link_until = 9000000000000").await;
     assert_eq!(company.member(&email).await["standing"], "unconfirmed");
     let session = company.sign_in(stranger(&email, Value::Null)).await.unwrap();

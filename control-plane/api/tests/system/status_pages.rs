@@ -1,4 +1,4 @@
-//! Every format of a status page, with the Atom feed read by feedparser.
+//! Tests each status page output format, using `feedparser` to validate the Atom feed.
 
 use hyperverge_test_fixtures::app::App;
 use hyperverge_test_fixtures::seed::opened;
@@ -9,7 +9,7 @@ use std::process::{Command, Stdio};
 
 const HOSTILE: &str = "<b onclick=x>Shop</b> & ]]> \"pay\"";
 
-/// What an independent parser reads in a feed.
+/// A Python script that parses a feed with `feedparser`, and prints its title and first entry.
 const FEED: &str = "
 import feedparser, json, sys
 feed = feedparser.parse(sys.stdin.buffer.read())
@@ -51,14 +51,17 @@ async fn visitors_see_parts_and_posts_and_nothing_of_monitors() {
         assert!(html.text.contains("Looking into it") && !html.text.contains("<b onclick"));
         assert!(html.text.len() < 40_000, "{}", html.text.len());
         assert_eq!(html.headers["cache-control"], "public, max-age=15");
+
         let json = app.get(&format!("{path}.json"), "").await.expect(200);
         let parts = &json.json()["groups"][0]["parts"];
         assert_eq!(parts[0]["state"], "disrupted");
         assert_eq!(parts[0]["name"], "Payments");
+
         let feed = app.get(&format!("{path}.atom"), "").await.expect(200);
         let read = read_feed(&feed.text);
         assert!(read[1].as_str().unwrap().contains("Shop"), "{read}");
         assert!(read[2].as_str().unwrap().contains("Looking into it"), "{read}");
+
         let badge = app.get(&format!("{path}.svg"), "").await.expect(200);
         assert!(badge.text.contains(">disrupted</text>"), "{}", badge.text);
         let shields = app.get(&format!("{path}.shields.json"), "").await.expect(200).json();
@@ -66,6 +69,7 @@ async fn visitors_see_parts_and_posts_and_nothing_of_monitors() {
             (&shields["schemaVersion"], &shields["message"]),
             (&json!(1), &json!("disrupted"))
         );
+
         for answer in [&html, &json, &feed, &badge] {
             for secret in ["hidden-name", "example.com", "refused", "eu-west", &monitor] {
                 assert!(!answer.text.contains(secret), "{secret}: {}", answer.text);

@@ -1,4 +1,5 @@
-//! Subscribers that hang delay no other page, and after one failure nobody of their own page.
+//! Tests that unresponsive subscribers never delay other status pages, and stop delaying their own
+//! page after one failure.
 
 use hyperverge_control_base::clock;
 use hyperverge_control_base::settings::{Secret, Settings};
@@ -15,7 +16,7 @@ use serde_json::json;
 use std::time::Duration;
 use tokio_util::sync::{CancellationToken, DropGuard};
 
-/// Well below the 30 seconds for which a subscriber may hang.
+/// Maximum wait for a delivery. Well below the 30-second timeout for an unresponsive subscriber.
 const SOON: Duration = Duration::from_secs(12);
 
 fn run_notifier(app: &App, server: Option<&SmtpServer>) -> DropGuard {
@@ -78,6 +79,7 @@ async fn hanging_subscribers_delay_no_other_page() {
         settings.mail.connections = 100;
         app.shared.change_settings(settings);
         let _notifier = run_notifier(&app, Some(&server));
+
         let hanging = Receiver::start(vec![Answer::Hang; 1_000]).await;
         let mut addresses = urls(&hanging, 40);
         addresses.extend((0..40).map(|number| format!("hang-{number}@example.com")));
@@ -87,8 +89,9 @@ async fn hanging_subscribers_delay_no_other_page() {
             post(&app, &owner, page).await;
         }
         until_received(&hanging, 32).await;
+
         for (owner, page) in [(&owner, "own"), (&neighbour, "other")] {
-            // More than one, so that the page must use its place again.
+            // Use several subscribers, so that the page has to reuse its delivery slot.
             let healthy = Receiver::start([]).await;
             let addresses = [urls(&healthy, 3), vec![format!("{page}@example.com")]].concat();
             make_page(&app, owner, page, &addresses).await;
@@ -116,6 +119,7 @@ async fn subscribers_wait_for_their_budget() {
         for _ in 0..2 {
             tokio::time::timeout(SOON, server.next()).await.expect("a mail within the budget");
         }
+
         let mut tx = app.shared.store.begin().await.unwrap();
         let waiting =
             tx.fetch_all("SELECT * FROM status_letters WHERE attempts = 0", Vec::new()).await;
@@ -139,6 +143,7 @@ async fn hanging_subscribers_leave_a_mail_connection_for_alerts() {
     make_page(&app, &owner, "a", &addresses).await;
     post(&app, &owner, "a").await;
     until_received(&hanging, 1).await;
+
     let channel =
         json!({ "name": "mail", "kind": "email", "config": { "to": ["ann@example.com"] } });
     let id = app.post("/api/v1/channels", &owner, channel).await.expect(201).json()["id"].clone();
@@ -157,6 +162,7 @@ async fn failing_subscribers_delay_nobody_of_their_page() {
     let (_, owner) = app.organisation().await;
     make_page(&app, &owner, "a", &[urls(&failing, 20), urls(&healthy, 1)].concat()).await;
     post(&app, &owner, "a").await;
+
     let failed = async {
         let sql = "SELECT id FROM status_subscribers WHERE is_failing";
         while app.shared.store.read().await.unwrap().fetch_all(sql, params![]).await.unwrap().len()
@@ -164,6 +170,7 @@ async fn failing_subscribers_delay_nobody_of_their_page() {
         {}
     };
     tokio::time::timeout(SOON, failed).await.expect("each has failed once");
+
     post(&app, &owner, "a").await;
     until_received(&healthy, 2).await;
 }

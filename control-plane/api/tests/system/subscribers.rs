@@ -1,4 +1,4 @@
-//! Visitors of a status page subscribe to it, hear of posts, and leave.
+//! Tests for subscribing to a status page, receiving updates and unsubscribing.
 
 use axum::body::Body;
 use http::header::{CONTENT_TYPE, HOST};
@@ -15,7 +15,7 @@ use tokio_util::sync::CancellationToken;
 
 const TITLE: &str = "<b>Shop</b> & more";
 
-/// An API with a page, whose notifier runs and sends to `server`.
+/// Creates an app with a status page, and starts a notifier that sends email through `server`.
 async fn with_page(server: &SmtpServer) -> (App, String, CancellationToken) {
     let app = App::new().await;
     let mut settings = Settings::clone(&app.shared.settings());
@@ -23,23 +23,25 @@ async fn with_page(server: &SmtpServer) -> (App, String, CancellationToken) {
     settings.server.public_url = "https://hv.example".into();
     settings.egress.subscribers = vec!["127.0.0.0/8".into()];
     app.shared.change_settings(settings);
+
     let (_, owner) = app.organisation().await;
     let page = json!({ "name": "shop", "title": TITLE, "published": true,
         "groups": [{ "name": "All", "parts": [{ "name": "Search" }] }] });
     app.post("/api/v1/status-pages", &owner, page).await.expect(201);
+
     let stop = CancellationToken::new();
     tokio::spawn(notify::run(app.shared.clone(), stop.clone()));
     (app, owner, stop)
 }
 
-/// Presses a page's button; `form` is what its fields hold.
+/// Submits a URL-encoded form to `path`.
 async fn press(app: &App, path: &str, form: &str) -> Answer {
     let request = Request::builder().method(Method::POST).uri(path);
     let request = request.header(CONTENT_TYPE, "application/x-www-form-urlencoded");
     app.send(request.body(Body::from(form.to_owned())).unwrap()).await
 }
 
-/// The path of the link in `text` that has `word` in it.
+/// Finds the first link in `text` that contains `pattern`, and returns its path.
 fn link(text: &str, word: &str) -> String {
     let mut words = text.split(|c: char| c.is_whitespace() || "\"<>".contains(c));
     let url = words.find(|one| one.starts_with("https://hv.example") && one.contains(word));
@@ -51,7 +53,7 @@ fn header<'a>(mail: &'a Mail, name: &str) -> &'a str {
     mail.headers[name].as_str().unwrap_or_default()
 }
 
-/// What arrived as number `place`, once it is there.
+/// Waits for the request at `index` to arrive, and returns its JSON body.
 async fn arrived(receiver: &Receiver, place: usize) -> Value {
     loop {
         match receiver.received().get(place) {
@@ -106,6 +108,7 @@ async fn a_visitor_confirms_hears_of_posts_and_leaves_with_one_request() {
     );
     assert!(notified.html.contains("&lt;it&gt;"), "{}", notified.html);
     assert_eq!(header(&notified, "list-unsubscribe-post"), "List-Unsubscribe=One-Click");
+
     let updates = format!("/api/v1/status-posts/{}/updates", post["id"].as_str().unwrap());
     let over =
         json!({ "state": "over", "text": "It is **fast** again. [Why](https://a.example/why)" });
@@ -121,14 +124,15 @@ async fn a_visitor_confirms_hears_of_posts_and_leaves_with_one_request() {
     cancel_work(&app, &owner).await;
     assert_eq!(header(&server.next().await, "subject"), format!("{TITLE}: Move. Cancelled"));
 
-    // As a mail program does it for its user.
+    // Unsubscribe the way an email client does, using the one-click `List-Unsubscribe` link.
     let leave = link(header(&notified, "list-unsubscribe"), "/unsubscribe/");
     assert!(app.get(&leave, "").await.expect(200).text.contains("<button>Unsubscribe"));
     assert_eq!(app.get(everybody, &owner).await.json()["items"].as_array().unwrap().len(), 1);
     press(&app, &leave, "List-Unsubscribe=One-Click").await.expect(200);
     assert_eq!(app.get(everybody, &owner).await.json()["items"], json!([]));
+
     write(&app, &owner, "Another one").await;
-    // The next mail goes to the next subscriber, and not to the one who left.
+    // The next email must go to the new subscriber, not to the unsubscribed address.
     press(&app, "/status/shop/subscribe", "address=ben%40example.com").await.expect(200);
     assert_eq!(server.next().await.to, "ben@example.com");
     stop.cancel();
@@ -144,6 +148,7 @@ async fn a_webhook_gets_the_same_as_json() {
     let asked = arrived(&receiver, 0).await;
     assert_eq!(asked["type"], "status.confirm");
     press(&app, &link(asked["confirm_url"].as_str().unwrap(), "/confirm/"), "").await.expect(200);
+
     write(&app, &owner, "Search is slow").await;
     let notified = arrived(&receiver, 1).await;
     assert_eq!(
@@ -152,6 +157,7 @@ async fn a_webhook_gets_the_same_as_json() {
     );
     assert_eq!(notified["update"], json!({ "state": "looking", "text": "We look\nat <it>." }));
     assert_eq!(notified["post"]["title"], "Search is slow");
+
     cancel_work(&app, &owner).await;
     assert_eq!(arrived(&receiver, 2).await["update"]["cancelled"], true);
     press(&app, &link(notified["unsubscribe_url"].as_str().unwrap(), "/unsubscribe/"), "")
@@ -190,7 +196,9 @@ async fn a_page_has_a_host_of_its_own_and_only_its_networks_see_it() {
         let wrong = json!({ "name": "b", "title": "B", "host": wrong });
         app.post("/api/v1/status-pages", &owner, wrong).await.expect(422).names("host");
     }
-    // As the task of each control plane does it every few seconds.
+
+    // Run the background task that each control plane uses to refresh status pages every few
+    // seconds.
     let stop = CancellationToken::new();
     let (shared, roles) = (app.shared.clone(), Roles::new(&[]));
     let process = Process { shared, roles, has_upkeep: false, stop: stop.clone() };
@@ -199,6 +207,7 @@ async fn a_page_has_a_host_of_its_own_and_only_its_networks_see_it() {
         let request = Request::get(path).header(HOST, "status.example.com:443");
         app.send(request.body(Body::empty()).unwrap()).await
     };
+
     while at_host("/").await.status != 200 {
         tokio::task::yield_now().await;
     }

@@ -1,5 +1,7 @@
-//! Admits visitors to a page with a password: browsers by a form and a cookie, programs by HTTP basic
-//! authentication with any user name. A refusal says nothing about the page.
+//! Password protection for status pages.
+//!
+//! Browsers sign in with a form and receive a cookie. Other clients use HTTP Basic authentication
+//! with any user name. Rejections reveal nothing about the page.
 
 use super::super::page;
 use super::nowhere;
@@ -22,7 +24,7 @@ use serde::Deserialize;
 use std::convert::Infallible;
 use std::net::IpAddr;
 
-/// Who asks for a page.
+/// The client requesting a status page.
 pub(super) struct Visitor {
     pub(super) address: Option<IpAddr>,
     pub(super) network: Network,
@@ -40,7 +42,7 @@ impl FromRequestParts<Api> for Visitor {
 }
 
 impl Visitor {
-    /// Succeeds if the page has no password, or the request proves it.
+    /// Succeeds if the page has no password, or if the request has a valid cookie or password.
     pub(super) async fn admit(
         &self,
         api: &Api,
@@ -52,6 +54,7 @@ impl Visitor {
         if held.is_some_and(|text| is_pass(&api.shared.keys, stored, &text, clock::wall_ms())) {
             return Ok(());
         }
+
         let (_, entered) = credentials::basic(&self.headers).ok_or(Refusal::Missing)?;
         api.page_guard.check((id, self.network), stored, &entered).await
     }
@@ -61,7 +64,8 @@ fn cookie_name(page: StatusPageId) -> String {
     format!("hyperverge_page_{}", page.as_uuid().simple())
 }
 
-/// The refusal for people. `page_path` is the relative address of the page.
+/// Renders the password form for a rejected browser request. `page_path` is the page's relative
+/// URL.
 pub(super) fn form(refusal: Refusal, page_path: &str) -> Response {
     let seconds = if let Refusal::Wait(wait) = refusal { wait.as_secs() + 1 } else { 1 };
     let (status, problem) = match refusal {
@@ -75,6 +79,7 @@ pub(super) fn form(refusal: Refusal, page_path: &str) -> Response {
             (StatusCode::SERVICE_UNAVAILABLE, Some("The server is busy. Try again.".to_owned()))
         }
     };
+
     let title = "This status page needs a password";
     let body = html! {
         h1 { (title) }
@@ -84,15 +89,16 @@ pub(super) fn form(refusal: Refusal, page_path: &str) -> Response {
             button { "Show the page" }
         }
     };
+
     let header = match status {
-        // With `Basic`, a browser would show its own dialog.
+        // Avoid the `Basic` scheme here, which would make the browser show its own dialog.
         StatusCode::UNAUTHORIZED => (WWW_AUTHENTICATE, "Cookie".to_owned()),
         _ => (RETRY_AFTER, seconds.to_string()),
     };
     ([header], page(status, title, &body)).into_response()
 }
 
-/// The refusal for programs.
+/// Builds the error response for a rejected non-browser request.
 pub(super) fn challenge(refusal: Refusal) -> Response {
     let detail = match refusal {
         Refusal::Missing => "this status page needs its password",
@@ -102,6 +108,7 @@ pub(super) fn challenge(refusal: Refusal) -> Response {
             return Problem::unavailable("the server is busy; try again").into_response();
         }
     };
+
     let mut response = Problem::unauthenticated(detail).into_response();
     let basic = HeaderValue::from_static(r#"Basic realm="status page", charset="UTF-8""#);
     response.headers_mut().insert(WWW_AUTHENTICATE, basic);
@@ -114,7 +121,7 @@ pub(super) struct Entered {
     password: String,
 }
 
-/// Takes the form, and leads to the page.
+/// Verifies the submitted password, sets the access cookie and redirects to the page.
 pub(super) async fn enter(
     State(api): State<Api>,
     visitor: Visitor,
@@ -126,16 +133,19 @@ pub(super) async fn enter(
     let Some(made) = found.filter(|made| made.page.admits(visitor.address)) else {
         return Ok(nowhere());
     };
+
     let onwards = Redirect::to(&made.page.name);
     let Some(stored) = &made.page.password else { return Ok(onwards.into_response()) };
     let checked = api.page_guard.check((made.id, visitor.network), stored, &entered.password).await;
     if let Err(refusal) = checked {
         return Ok(form(refusal, &name));
     }
+
     let life = TimeDelta::from_std(STATUS_PASS);
     let text = pass(&shared.keys, stored, clock::wall_ms() + life);
     let secure = if api.is_https() { "; Secure" } else { "" };
-    // Without `Path`, it is for the folder of this address, which differs at a page's own host.
+    // Omit `Path` so that it defaults to this URL's directory, which is different on a custom
+    // domain.
     let cookie = format!(
         "{}={text}; HttpOnly; SameSite=Lax; Max-Age={}{secure}",
         cookie_name(made.id),

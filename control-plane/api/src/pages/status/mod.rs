@@ -1,4 +1,5 @@
-//! Public status pages. Visitors get them from memory, so they stay available without the database.
+//! Public status pages. They are served from memory, so they stay available if the database is
+//! down.
 
 mod gate;
 mod subscribe;
@@ -27,14 +28,14 @@ pub(super) fn router() -> Router<Api> {
         .layer(map_response(keep_private))
 }
 
-/// Forms, refusals and redirects are for one visitor at one moment.
+/// Disables caching by default, because forms, errors and redirects are specific to one request.
 async fn keep_private(mut response: Response) -> Response {
     let how = HeaderValue::from_static("private, no-store");
     response.headers_mut().entry(CACHE_CONTROL).or_insert(how);
     response
 }
 
-/// The answer if there is no page, or the visitor may not see it.
+/// Returns the 404 page, used both when a page does not exist and when the visitor may not see it.
 fn nowhere() -> Response {
     let title = "There is no such page";
     page(StatusCode::NOT_FOUND, title, &html! { h1 { (title) } })
@@ -45,7 +46,7 @@ async fn show(
     visitor: Visitor,
     Path(file): Path<String>,
 ) -> Result<Response, Problem> {
-    // Only a minute, because the page of a newer version needs its own styles.
+    // Cache assets for only a minute, because pages need the matching styles after an upgrade.
     let caching = (CACHE_CONTROL, "public, max-age=60");
     match file.as_str() {
         "status.css" => {
@@ -59,10 +60,12 @@ async fn show(
         }
         _ => {}
     }
+
     let (name, ending) = file.find('.').map_or((&*file, ""), |dot| file.split_at(dot));
     let nothing = || Problem::not_found("status page");
     let form = Form::ALL.into_iter().find(|(_, known, _)| *known == ending);
     let (form, _, kind) = form.ok_or_else(nothing)?;
+
     let (shared, settings) = (&api.shared, api.shared.settings());
     let found = shared.status_pages.get(&shared.store, &settings.server, name).await?;
     let Some(page) = found.filter(|found| found.page.admits(visitor.address)) else {
@@ -78,6 +81,7 @@ async fn show(
     if page.page.name != name {
         return Ok(Redirect::permanent(&format!("{}{ending}", page.page.name)).into_response());
     }
+
     let accepts = |name, wanted: &str| {
         let value = visitor.headers.get(name).and_then(|value| value.to_str().ok());
         value.is_some_and(|value| value.contains(wanted))
@@ -92,6 +96,7 @@ async fn show(
     if accepts(IF_NONE_MATCH, &page.tag) {
         return Ok((StatusCode::NOT_MODIFIED, common, ()).into_response());
     }
+
     let (plain, packed) = page.form(form);
     let kind = [(CONTENT_TYPE, kind)];
     Ok(match accepts(ACCEPT_ENCODING, "gzip") {

@@ -1,7 +1,7 @@
-//! Pages with which visitors subscribe, confirm and unsubscribe.
+//! Pages for subscribing to a status page, confirming a subscription and unsubscribing.
 //!
-//! Mail programs and scanners open every link, so only a button changes something. Mail programs
-//! also press the one that unsubscribes, when their users ask for it (RFC 8058).
+//! Email clients and security scanners open every link, so only POST requests have side effects.
+//! Email clients also send the unsubscribe POST directly when their user asks them to (RFC 8058).
 
 use super::super::page;
 use super::gate::{self, Visitor};
@@ -24,7 +24,7 @@ use hyperverge_logging::warn;
 use maud::{Markup, html};
 use serde::Deserialize;
 
-/// What a visitor entered.
+/// The submitted subscription form.
 #[derive(Debug, Default, Deserialize)]
 #[serde(default)]
 struct Typed {
@@ -38,7 +38,8 @@ pub(super) fn router() -> Router<Api> {
         .route("/status/{name}/unsubscribe/{token}", get(leaving).post(leave))
 }
 
-/// The published page that has or had this name, if the visitor's network may see it.
+/// Finds a published page by its current or former name, provided that the visitor's network may
+/// access it.
 async fn find(
     api: &Api,
     visitor: &Visitor,
@@ -49,7 +50,8 @@ async fn find(
     Ok(found.filter(|(_, stored)| stored.page.admits(visitor.address)))
 }
 
-/// The same behind the page's password. The inner error is the answer.
+/// Like `find_page`, but also enforces the page's password. The inner error is the response to
+/// send.
 async fn admitted(
     api: &Api,
     visitor: &Visitor,
@@ -109,6 +111,7 @@ async fn subscribe(
         Ok(stored) => stored,
         Err(refusal) => return Ok(refusal),
     };
+
     let refused = |status, why: &str| {
         page(status, "Get updates", &asking(&stored, &typed.address, Some(why)))
     };
@@ -116,12 +119,14 @@ async fn subscribe(
         let why = "This is neither an e-mail address nor a URL.";
         return Ok(refused(StatusCode::UNPROCESSABLE_ENTITY, why));
     };
-    // Somebody else's address must not get many of these mails.
+
+    // Throttle by address, so that the form cannot be used to flood someone else's inbox.
     let origin = Origin { account: address.clone(), network: visitor.network, is_known: false };
     if let Err(wait) = api.mails.attempt(&origin, clock::monotonic()) {
         let why = format!("Too many requests. Try again in {} s.", wait.as_secs() + 1);
         return Ok(refused(StatusCode::TOO_MANY_REQUESTS, &why));
     }
+
     let until = clock::wall_ms() + link_life_ms();
     let asked = PendingSubscription { page: stored.id, address, until };
     if let Err(why) = ask(&api.shared, &stored.page, kind, &asked).await {
@@ -129,6 +134,7 @@ async fn subscribe(
         let why = "We could not reach this address. Try again later.";
         return Ok(refused(StatusCode::BAD_GATEWAY, why));
     }
+
     Ok(match kind {
         SubscriberKind::Email => {
             said("Check your mail", "Open the link in it, and you are subscribed.")
@@ -140,7 +146,8 @@ async fn subscribe(
     })
 }
 
-/// The request in a link, if it is for this page and still valid. A new password ends earlier links.
+/// Resolves a confirmation link, if it is for this page and still valid. Changing the page's
+/// password invalidates earlier links.
 async fn asked(
     api: &Api,
     visitor: &Visitor,
@@ -183,11 +190,13 @@ async fn confirm(
         SubscriberKind::read(&asked.address).map(|read| (organisation, stored, read))
     });
     let Some((organisation_id, stored, (kind, address))) = read else { return Ok(expired()) };
+
     let mut tx = api.shared.store.begin().await?;
     if status_subscribers::count(&mut tx, organisation_id, stored.id).await? >= STATUS_SUBSCRIBERS {
         let title = "This page has too many subscribers";
         return Ok(page(StatusCode::CONFLICT, title, &html! { h1 { (title) } }));
     }
+
     let created_at = tx.now().await?;
     let (id, page_id) = (clock::new_id(), stored.id);
     let new = Subscriber { organisation_id, id, page_id, kind, address, created_at };
@@ -211,7 +220,7 @@ async fn leave(
 ) -> Result<Response, Problem> {
     let Some(leaving) = Leaving::open(&api.shared.keys, &token) else { return Ok(expired()) };
     let mut tx = api.shared.store.begin().await?;
-    // Unsubscribing twice does no harm.
+    // Unsubscribing is idempotent.
     status_subscribers::remove(&mut tx, leaving.organisation, leaving.subscriber).await?;
     tx.commit().await?;
     Ok(said("You are unsubscribed", "No more messages follow."))

@@ -9,8 +9,9 @@ use hyperverge_control_core::people::Caller;
 use hyperverge_control_store::agents::{self, AgentState};
 use hyperverge_control_store::audit;
 
-/// Moves the monitors of an agent to the others of its region. It keeps those that no other can
-/// check. Nobody is notified if it then goes offline while its region has another agent.
+/// Drains an agent by moving its monitors to other agents in the region. It keeps any monitors that
+/// no other agent can run. A draining agent can go offline without raising an alert, provided that
+/// its region has another agent.
 #[utoipa::path(post, path = "/agents/{id}/drain", tag = "fleet", operation_id = "drain_agent",
     params(("id" = String, Path, description = "The agent's fingerprint")),
     responses((status = 200, body = types::Agent)))]
@@ -22,7 +23,7 @@ pub(super) async fn drain(
     set_draining(&api, &caller, &id, true).await
 }
 
-/// Ends the draining of an agent, which gets its share of the monitors again.
+/// Stops draining an agent, so that it is assigned monitors again.
 #[utoipa::path(post, path = "/agents/{id}/resume", tag = "fleet", operation_id = "resume_agent",
     params(("id" = String, Path, description = "The agent's fingerprint")),
     responses((status = 200, body = types::Agent)))]
@@ -47,11 +48,13 @@ async fn set_draining(
     if agent.state != AgentState::Enrolled {
         return Err(Problem::conflict(format!("the agent is {}", agent.state.as_str())));
     }
+
     if std::mem::replace(&mut agent.is_draining, is_draining) != is_draining {
         agents::set_draining(&mut tx, caller.organisation, id, is_draining).await?;
         let action = if is_draining { "drained" } else { "resumed" };
         audit::note(&mut tx, caller, action, ("agent", id, &agent.host_name)).await?;
     }
+
     let agent = super::view(&mut tx, agent).await?;
     tx.commit().await?;
     api.shared.wake.planner.notify_one();

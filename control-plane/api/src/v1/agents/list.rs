@@ -11,24 +11,24 @@ use hyperverge_control_store::agents::{self, AgentFilter, AgentState};
 use serde::Deserialize;
 use strum::VariantArray;
 
-/// The parameters of the list.
+/// Query parameters for listing agents.
 #[derive(Debug, Deserialize, utoipa::IntoParams)]
 #[serde(deny_unknown_fields)]
 #[into_params(parameter_in = Query)]
 pub(super) struct AgentQuery {
-    /// The number of items on a page, 1 to 200.
+    /// The number of items per page, from 1 to 200.
     #[param(default = 50, minimum = 1, maximum = 200)]
     limit: Option<i64>,
-    /// The `next_cursor` of the previous page. Leave it out to get the first page.
+    /// The `next_cursor` from the previous page. Omit it to get the first page.
     cursor: Option<String>,
-    /// Only agents in these states, separated by commas: `enrolled`, `quarantined`, `revoked`.
+    /// Filters by a comma-separated list of states: `enrolled`, `quarantined` or `revoked`.
     #[param(example = "enrolled,quarantined")]
     state: Option<String>,
-    /// Only agents of the region with this name.
+    /// Filters by region name.
     region: Option<String>,
 }
 
-/// Lists agents by id. Without a filter, it includes revoked ones.
+/// Lists agents, ordered by ID. Revoked agents are included unless you filter by state.
 #[utoipa::path(get, path = "/agents", tag = "fleet", operation_id = "list_agents",
     params(AgentQuery), responses((status = 200, body = Page<types::Agent>)))]
 pub(super) async fn list(
@@ -43,6 +43,7 @@ pub(super) async fn list(
     let region = named::region(&mut tx, organisation, region.as_deref()).await?;
     let filter =
         AgentFilter { states: states(state.as_deref())?, region: region.map(|it| it.name) };
+
     let mut items = Vec::new();
     for agent in agents::list(&mut tx, organisation, &filter, after.as_deref(), limit).await? {
         items.push(super::view(&mut tx, agent).await?);

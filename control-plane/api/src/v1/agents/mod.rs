@@ -1,4 +1,4 @@
-//! Agents, the programs that check targets. They enrol themselves, so the API cannot create them.
+//! Endpoints for managing agents. Agents enrol themselves, so there is no create endpoint.
 
 mod drain;
 mod get;

@@ -9,8 +9,9 @@ use hyperverge_control_store::agents::{self, AgentState};
 use hyperverge_control_store::audit;
 use hyperverge_logging::info;
 
-/// Blocks the key of an agent for ever. Its connections end within 5 seconds, and other agents of
-/// its region take over. To use the machine again, enrol it with a new key and a new token.
+/// Permanently revokes an agent's key. Its connections are closed within 5 seconds, and other
+/// agents in the region take over its monitors. To use the host again, enrol it with a new key and
+/// token.
 #[utoipa::path(post, path = "/agents/{id}/revoke", tag = "fleet", operation_id = "revoke_agent",
     params(("id" = String, Path, description = "The agent's fingerprint")),
     responses((status = 200, body = types::Agent)))]
@@ -25,11 +26,13 @@ pub(super) async fn revoke(
     let reason = "revoked by an administrator";
     let known = agents::find(&mut tx, &id).await?;
     known.filter(|agent| agent.organisation_id == organisation).ok_or_else(missing)?;
+
     agents::set_state(&mut tx, organisation, &id, AgentState::Revoked, reason).await?;
     let agent = agents::find(&mut tx, &id).await?.ok_or_else(missing)?;
     audit::note(&mut tx, &caller, "revoked", ("agent", &id, &agent.host_name)).await?;
     let agent = super::view(&mut tx, agent).await?;
     tx.commit().await?;
+
     api.shared.wake.gateway.notify_one();
     api.shared.wake.planner.notify_one();
     info!(agent = id, by = %caller.user, "an agent was revoked");

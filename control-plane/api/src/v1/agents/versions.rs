@@ -11,8 +11,8 @@ use hyperverge_control_core::ids::MonitorId;
 use hyperverge_control_store::{assignments, monitors};
 use std::collections::{BTreeMap, BTreeSet};
 
-/// Compares the versions of the agents: what each cannot run, and what only it fails. Use it after
-/// upgrading one agent, before the others follow.
+/// Compares agent versions, listing the monitors that each version cannot run and those that fail
+/// only on that version. Use it to verify one upgraded agent before upgrading the rest.
 #[utoipa::path(get, path = "/agents/versions", tag = "fleet", operation_id = "compare_agent_versions",
     responses((status = 200, body = types::AgentVersions)))]
 pub(super) async fn versions(
@@ -26,6 +26,7 @@ pub(super) async fn versions(
     let specs = monitors::enabled(&mut tx, organisation).await?;
     let results = assignments::of_failing(&mut tx, organisation, VERSION_FAILURES).await?;
     drop(tx);
+
     let connected = fleet.agents.iter().filter(|it| it.takes_part() && !it.capabilities.is_empty());
     let agents: Vec<_> = connected.map(|it| (it.version.clone(), it.at(now))).collect();
     let monitors: Vec<_> = specs.iter().map(|(id, it)| Monitor::of(*id, 0, &it.spec)).collect();
@@ -35,6 +36,7 @@ pub(super) async fn versions(
         monitors: &monitors,
         results: &results,
     };
+
     let names: BTreeMap<MonitorId, &str> =
         specs.iter().map(|(id, it)| (*id, &*it.spec.name)).collect();
     let named = |ids: &BTreeSet<MonitorId>| {
@@ -42,6 +44,7 @@ pub(super) async fn versions(
         let monitors = all.iter().take(VERSION_MONITORS).map(|name| (*name).to_owned()).collect();
         types::SomeMonitors { count: all.len(), monitors }
     };
+
     let items = compare_versions(&input).into_iter().map(|group| types::AgentVersion {
         cannot_run: named(&group.cannot_run),
         fails_alone: named(&group.fails_alone),

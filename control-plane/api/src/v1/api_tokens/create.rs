@@ -13,11 +13,11 @@ use hyperverge_control_core::time::Timestamp;
 use hyperverge_control_services::auth::opaque;
 use hyperverge_control_store::api_tokens::{self, ApiToken};
 
-/// How many characters of a token lists show. They help to recognise a leaked token.
+/// Number of leading characters of a token shown in lists, to help identify a leaked token.
 const PREFIX_CHARS: usize = 11;
 const NAME_CHARS: usize = 100;
 
-/// Creates an API token. It can do what its role allows, but never more than you can.
+/// Creates an API token. Its permissions are limited by both its own role and yours.
 #[utoipa::path(post, path = "/api-tokens", tag = "people", operation_id = "create_api_token",
     params(("Idempotency-Key" = Option<String>, Header, description = "The same key and body get the same answer for a day")),
     request_body = types::NewApiToken, responses((status = 201, body = types::CreatedApiToken)))]
@@ -33,11 +33,13 @@ pub(super) async fn create(
         let rule = format!("must be 1 to {NAME_CHARS} characters of one line");
         return Err(Problem::field("name", rule));
     }
+
     let mut create = match Create::begin(&api, caller, request, &body.0).await? {
         Begun::Fresh(create) => create,
         Begun::Replayed(response) => return Ok(response),
     };
     let (tx, now) = (&mut create.tx, create.now);
+
     let grantor = Grantor::lock(tx, &caller).await?;
     grantor.require_at_most(role)?;
     if expires_at.is_some_and(|at| Timestamp::from(at) <= now) {
@@ -47,6 +49,7 @@ pub(super) async fn create(
         let detail = format!("an organisation may have at most {API_TOKENS} API tokens");
         return Err(Problem::conflict(detail));
     }
+
     let (text, hash) = opaque::API.mint(&mut hyperverge_control_base::clock::rng());
     let token = ApiToken {
         id: hyperverge_control_base::clock::new_id(),
@@ -61,6 +64,7 @@ pub(super) async fn create(
         used_at: None,
     };
     api_tokens::insert(tx, caller.organisation, &token, hash).await?;
+
     let made = types::CreatedApiToken {
         id: token.id.as_uuid(),
         name,

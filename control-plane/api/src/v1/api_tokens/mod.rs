@@ -1,4 +1,4 @@
-//! API tokens, with which pipelines, scripts and the command line sign in.
+//! Endpoints for API tokens, which authenticate CI pipelines, scripts and the CLI.
 
 mod create;
 mod take_over;
@@ -24,7 +24,7 @@ pub(super) fn router() -> OpenApiRouter<Api> {
         .routes(routes!(take_over::take_over))
 }
 
-/// Lists API tokens that are not revoked, the newest first.
+/// Lists API tokens that have not been revoked, most recent first.
 #[utoipa::path(get, path = "/api-tokens", tag = "people", operation_id = "list_api_tokens",
     responses((status = 200, body = types::ApiTokens)))]
 async fn list(
@@ -36,7 +36,8 @@ async fn list(
     Ok(Json(types::ApiTokens { items: views(&mut tx, caller.organisation, tokens).await? }))
 }
 
-/// Adds the names of people to tokens.
+/// Converts stored tokens to responses, looking up the email addresses of their creators and
+/// owners.
 pub(super) async fn views(
     tx: &mut Tx,
     organisation: OrganisationId,
@@ -45,6 +46,7 @@ pub(super) async fn views(
     let ids = tokens.iter().flat_map(|token| [token.created_by, token.person_id]).collect();
     let names: BTreeMap<UserId, String> =
         users::emails(tx, organisation, ids).await?.into_iter().collect();
+
     let view = |token: ApiToken| types::ApiToken {
         id: token.id.as_uuid(),
         role: token.present_role().unwrap_or(token.role).into(),
@@ -60,7 +62,7 @@ pub(super) async fn views(
     Ok(tokens.into_iter().map(view).collect())
 }
 
-/// Revokes an API token. It stops working at once.
+/// Revokes an API token with immediate effect.
 #[utoipa::path(delete, path = "/api-tokens/{id}", tag = "people", operation_id = "revoke_api_token",
     params(("id" = Uuid, Path, description = "The token")), responses((status = 204)))]
 async fn revoke(

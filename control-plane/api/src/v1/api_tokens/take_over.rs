@@ -11,8 +11,8 @@ use hyperverge_control_core::ids::ApiTokenId;
 use hyperverge_control_store::audit::{self, Act};
 use hyperverge_control_store::{api_tokens, users};
 
-/// Makes you the person of an API token, so that it goes on when its person leaves. Its secret and
-/// its present role stay. Anybody who has a copy can still use it.
+/// Transfers an API token to you, so that it keeps working after its owner leaves. Its secret and
+/// effective role are unchanged, and anyone who has a copy can still use it.
 #[utoipa::path(post, path = "/api-tokens/{id}/take-over", tag = "people", operation_id = "take_over_api_token",
     params(("id" = Uuid, Path, description = "The token")), responses((status = 204)))]
 pub(super) async fn take_over(
@@ -25,11 +25,14 @@ pub(super) async fn take_over(
     let grantor = Grantor::lock(&mut tx, &caller).await?;
     let token = api_tokens::get(&mut tx, organisation, id).await?;
     let token = token.ok_or_else(|| Problem::not_found("API token"))?;
-    // A demoted person may have a copy, so the token does not get its earlier role back.
+
+    // Cap the role at the previous owner's, because a demoted owner may still have a copy of the
+    // token.
     let before = users::get(&mut tx, organisation, token.person_id).await?;
     let role = before.as_ref().map_or(token.role, |person| person.role.min(token.role));
     grantor.require_to_govern(role)?;
     api_tokens::hand_over(&mut tx, organisation, &token, grantor.person, role).await?;
+
     let after = users::get(&mut tx, organisation, grantor.person).await?;
     let [before, after] =
         [&before, &after].map(|user| Field::Person(user.as_ref().map(|user| user.email.as_str())));

@@ -1,4 +1,4 @@
-//! The answer to `POST /apply`. Its errors and its changed values are limited.
+//! Builds the response to `POST /apply`, limiting the number of errors and the size of the diffs.
 
 use super::request::Resource;
 use super::{Kind, Put};
@@ -13,7 +13,7 @@ use hyperverge_control_store::audit::Changes;
 use hyperverge_protocol::problem::FieldProblem;
 use serde_json::value::{RawValue, to_raw_value};
 
-/// The answer so far. It holds each item as text, which takes a tenth of the memory.
+/// Accumulates the response. Items are kept as serialised JSON, which uses a tenth of the memory.
 pub(super) struct Answer {
     unchanged: u32,
     items: Vec<Box<RawValue>>,
@@ -31,7 +31,8 @@ impl Answer {
         self.errors > 0
     }
 
-    /// Whether it takes no more errors, so that further work is useless.
+    /// Returns `true` if the error limit has been reached, so there is no point in processing more
+    /// resources.
     pub(super) fn is_full(&self) -> bool {
         self.errors >= BULK_ERRORS
     }
@@ -41,6 +42,7 @@ impl Answer {
             self.unchanged += 1;
             return Ok(());
         }
+
         let action = if put.is_new { ApplyAction::Created } else { ApplyAction::Changed };
         let changes = if self.bytes < APPLY_CHANGES_BYTES { put.changes } else { Changes::new() };
         self.add(AppliedChange { changes, ..change(Some(index), kind.as_ref(), put.name, action) })
@@ -57,7 +59,7 @@ impl Answer {
         self.add(AppliedChange { errors, ..item })
     }
 
-    /// Adds a resource that `prune` deletes.
+    /// Records a resource that was deleted by `prune`.
     pub(super) fn prune(
         &mut self,
         kind: Kind,
@@ -71,7 +73,7 @@ impl Answer {
         })
     }
 
-    /// Adds a resource that `prune` cannot delete.
+    /// Records a resource that `prune` could not delete.
     pub(super) fn refuse_prune(
         &mut self,
         kind: Kind,
@@ -90,8 +92,9 @@ impl Answer {
         }
         item.errors.truncate(BULK_ERRORS - self.errors);
         self.errors += item.errors.len();
+
         let text = to_raw_value(&item).map_err(Problem::internal)?;
-        // Once here, and once in the body of the answer.
+        // Reserve twice the size, because the item is later copied into the response body.
         self.memory.reserve(2 * text.get().len())?;
         self.bytes += text.get().len() + ",".len();
         self.items.push(text);
@@ -99,8 +102,9 @@ impl Answer {
     }
 
     pub(super) fn finish(self, applied: bool) -> Result<Response, Problem> {
-        /// More than the fields around `items` take.
+        /// Upper bound on the size of the JSON surrounding `items`.
         const FRAME_BYTES: usize = 128;
+
         let truncated = self.is_full();
         let result =
             ApplyResult { applied, unchanged: self.unchanged, items: self.items, truncated };

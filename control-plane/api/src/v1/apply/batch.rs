@@ -1,7 +1,8 @@
-//! Applies monitors in batches, because SQLite stores no result while a request writes.
+//! Applies monitors in batches to keep the transaction short, because SQLite cannot store check
+//! results while it is open.
 //!
-//! Most monitors of a large request are new or unchanged, and these share a few statements.
-//! `one.rs` applies each other resource.
+//! Most monitors in a large request are new or unchanged, and these are handled with a few bulk
+//! statements. All other resources are applied individually by `one.rs`.
 
 use super::one::{self, Work};
 use super::request::Resource;
@@ -18,10 +19,11 @@ use std::collections::BTreeMap;
 
 pub(super) struct Batch<'a> {
     work: Work<'a>,
-    /// By name: the id and revision of a monitor that came from the same files, or `None` if the name is free.
+    /// Maps a name to the ID and revision of the monitor last applied from the same files, or to
+    /// `None` if the name is unused.
     known: BTreeMap<String, Option<(MonitorId, i64)>>,
     new: NewMonitors,
-    /// The size of the new monitors in the request.
+    /// Total size of the pending monitors in the request body.
     bytes: usize,
 }
 
@@ -30,7 +32,7 @@ impl<'a> Batch<'a> {
         Self { work, known: BTreeMap::new(), new: NewMonitors::default(), bytes: 0 }
     }
 
-    /// Reads what is stored under the names of the next resources.
+    /// Prefetches the stored monitors with the same names as the `upcoming` resources.
     pub(super) async fn read(
         &mut self,
         tx: &mut Tx,
@@ -38,15 +40,17 @@ impl<'a> Batch<'a> {
         next: Vec<&Resource>,
     ) -> Result<(), Problem> {
         self.known.clear();
-        // A rename changes other monitors too.
+        // Skip prefetching if there is a rename, because it can modify other monitors too.
         if kind != Kind::Monitor || next.iter().any(|one| one.renamed_from.is_some()) {
             return Ok(());
         }
+
         let Work { caller, wanted, .. } = self.work;
         let names = unchanged::names(next.into_iter());
         let ids = monitors::ids_of(tx, caller.organisation, names.clone()).await?;
         let free = names.into_iter().filter(|name| !ids.contains_key(name));
         self.known.extend(free.map(|name| (name, None)));
+
         let (resources, owner) = ((kind.as_ref(), ids.into_values().collect()), self.owner());
         let own =
             sources::unmoved(tx, caller.organisation, resources, (&owner, &wanted.paths)).await?;
@@ -55,7 +59,7 @@ impl<'a> Batch<'a> {
         Ok(())
     }
 
-    /// Creates or changes a resource. A new monitor waits for [`Self::write`].
+    /// Creates or updates a resource. New monitors are buffered until [`Self::flush`].
     pub(super) async fn put(
         &mut self,
         tx: &mut Tx,
@@ -84,16 +88,18 @@ impl<'a> Batch<'a> {
             }
             _ => {}
         }
+
         self.write(tx).await?;
         let put = one::put(tx, self.work, kind, resource).await?;
         if put.is_new {
-            // Its count of the monitors lacks this one.
+            // Reset the buffer, because its cached monitor count does not include the monitor just
+            // created.
             self.new = NewMonitors::default();
         }
         Ok(put)
     }
 
-    /// Stores the new monitors.
+    /// Inserts the buffered monitors.
     pub(super) async fn write(&mut self, tx: &mut Tx) -> Result<(), Problem> {
         let Work { api, caller, wanted, .. } = self.work;
         let ids = self.new.write(tx, api, caller).await?;

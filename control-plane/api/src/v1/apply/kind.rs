@@ -1,4 +1,4 @@
-//! The kinds of resources that files can describe.
+//! The kinds of resources that can be managed as code.
 
 use super::one::Work;
 use super::{Applied, Put};
@@ -23,7 +23,7 @@ use hyperverge_control_store::{Tx, suppressions};
 use strum::{AsRefStr, EnumString, VariantArray};
 use uuid::Uuid;
 
-/// Kinds that others name come first.
+/// A resource kind. Variants are in dependency order, so referenced kinds come first.
 #[derive(
     Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord, AsRefStr, EnumString, VariantArray,
 )]
@@ -39,12 +39,14 @@ pub(super) enum Kind {
 }
 
 impl Kind {
-    /// How many of them one request may have: as many as an organisation.
+    /// Returns the maximum number of resources of this kind per request, which is the
+    /// per-organisation limit.
     pub(super) fn most(self, limits: &LimitsSettings) -> usize {
         let most = match self {
             Self::Secret => SECRETS,
             Self::Channel => CHANNELS,
-            // An organisation keeps its monitors when the operator lowers the limit.
+            // Allow at least the default, because organisations keep their existing monitors if the
+            // operator lowers the limit.
             Self::Monitor => limits.monitors.max(LimitsSettings::default().monitors).into(),
             Self::Route => ROUTES,
             Self::MaintenanceWindow => MAINTENANCE_WINDOWS,
@@ -55,7 +57,7 @@ impl Kind {
         usize::try_from(most).unwrap_or(0)
     }
 
-    /// The kind that a file means, whatever its case and separators.
+    /// Parses a kind, ignoring case and separators.
     pub(super) fn written(text: &str) -> Option<Self> {
         let word = text.replace(['-', '_', ' '], "");
         Self::VARIANTS.iter().copied().find(|kind| kind.as_ref().eq_ignore_ascii_case(&word))
@@ -87,7 +89,8 @@ impl Kind {
         }
     }
 
-    /// The resource with this name. A maintenance window that is over has given up its name.
+    /// Returns the ID of the resource with this name. Maintenance windows that have ended are
+    /// ignored, so their names can be reused.
     pub(super) async fn find(
         self,
         tx: &mut Tx,
@@ -98,11 +101,13 @@ impl Kind {
         if self != Self::MaintenanceWindow {
             return Ok(id);
         }
+
         let window = suppressions::MAINTENANCE_WINDOWS
             .lock_some(tx, organisation, id.map(SuppressionId::from_uuid))
             .await?;
         let now = tx.now().await?;
-        Ok(id.filter(|_| window.is_some_and(|window| window.over_at() > now)))
+        let is_current = window.is_some_and(|window| window.over_at() > now);
+        Ok(if is_current { id } else { None })
     }
 
     pub(super) async fn put(

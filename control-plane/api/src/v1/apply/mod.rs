@@ -1,6 +1,6 @@
-//! `POST /apply`: makes the resources match those of files. It makes all changes or none.
+//! `POST /apply`, which atomically updates resources to match configuration files.
 //!
-//! To add a kind of resource, implement [`Applied`] for it, and add it to `kind.rs`.
+//! To support a new kind of resource, implement [`ManagedResource`] for it and add it to `kind.rs`.
 
 mod answer;
 mod batch;
@@ -34,24 +34,25 @@ pub(super) fn router() -> OpenApiRouter<Api> {
     OpenApiRouter::default().routes(routes!(apply))
 }
 
-/// A request without its resources, which `request.rs` takes out before the rest is parsed.
+/// An apply request without its resources, which `request.rs` extracts before parsing the rest.
 type ApplyOptions = types::ApplyRequest<IgnoredAny>;
 
-/// A resource that was created, changed or left as it was.
+/// The result of applying one resource, which was created, updated or left unchanged.
 pub(crate) struct Put {
-    /// `None` for a maintenance window that is over, and is not stored.
+    /// The resource's ID, or `None` for a maintenance window that has already ended and so was not
+    /// stored.
     pub(crate) id: Option<Uuid>,
     pub(crate) name: String,
     pub(crate) is_new: bool,
-    /// Empty if the resource needed no change.
+    /// The changed fields. Empty if the resource was already up to date.
     pub(crate) changes: Changes,
 }
 
-/// A kind of resource that can be applied by name.
+/// A kind of resource that can be managed as code, and is identified by name.
 pub(super) trait Applied {
     type Id;
 
-    /// Creates the resource, or changes the `present` one.
+    /// Updates the `existing` resource, or creates it if there is none.
     async fn put(
         tx: &mut Tx,
         api: &Api,
@@ -64,7 +65,8 @@ pub(super) trait Applied {
     async fn end(tx: &mut Tx, caller: Caller, id: Self::Id) -> Result<Option<String>, Problem>;
 }
 
-/// Creates and changes resources as files describe them. Makes all changes or none.
+/// Creates and updates resources to match your configuration files. Either all changes are applied
+/// or none are.
 #[utoipa::path(post, path = "/apply", tag = "monitors", operation_id = "apply",
     request_body = types::ApplyRequest, responses((status = 200, body = types::ApplyResult)))]
 async fn apply(
@@ -77,11 +79,13 @@ async fn apply(
     let (settings, reserved) = (api.shared.settings(), memory.clone());
     let read = body::scan(body, move |body| request::read(body, &settings.limits, &reserved));
     let (wanted, resources) = read.await??;
+
     if caller.role < Role::Editor && !wanted.dry_run {
         return Err(Problem::forbidden(
             "this needs the role editor; a viewer can only compare, with `dry_run`",
         ));
     }
+
     let source = super::sources::name("source", &wanted.source)?;
     let repository = wanted.repository.as_ref().map(|it| super::sources::name("repository", it));
     let repository = repository.transpose()?;
@@ -97,13 +101,16 @@ async fn apply(
         return Err(Problem::field("resources", rule));
     }
     let wanted = ApplyOptions { source, repository, ..wanted };
+
     let mut answer = Answer::new(memory);
     let sources = resources.iter().filter_map(|one| one.secret_source.clone()).collect();
     let values = super::secrets::fetch(&api, caller, sources).await;
     let unchanged = &unchanged::find(&api, caller, &resources).await?;
+
     let (_bulk, mut tx) = api.bulk_writes.begin(&api.shared.store).await?;
     let work = one::Work { api: &api, caller, wanted: &wanted, values: &values, unchanged };
     work::all(&mut tx, work, &resources, &mut answer).await?;
+
     let applies = !wanted.dry_run && !answer.is_refused();
     if applies {
         tx.commit().await?;

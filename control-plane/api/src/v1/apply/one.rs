@@ -1,4 +1,4 @@
-//! Applies one resource, unless another source owns it.
+//! Applies a single resource, checking whether another source manages it.
 
 use super::request::Resource;
 use super::unchanged::UnchangedMonitors;
@@ -11,18 +11,18 @@ use hyperverge_control_store::Tx;
 use hyperverge_control_store::audit::{self, Act, Changes, Diff, Field};
 use hyperverge_control_store::sources::{self, Owner};
 
-/// What all resources of a request share.
+/// State shared by all resources in an apply request.
 #[derive(Clone, Copy)]
 pub(super) struct Work<'a> {
     pub(super) api: &'a Api,
     pub(super) caller: Caller,
     pub(super) wanted: &'a ApplyOptions,
-    /// The values of the secrets that come from managers.
+    /// Secret values fetched from secret managers.
     pub(super) values: &'a SourceValues,
     pub(super) unchanged: &'a UnchangedMonitors,
 }
 
-/// Creates or changes a resource, and makes it one of this source.
+/// Creates or updates a resource, and assigns it to the request's source.
 pub(super) async fn put(
     tx: &mut Tx,
     work: Work<'_>,
@@ -34,27 +34,33 @@ pub(super) async fn put(
     if let (None, Some(former)) = (present, &resource.renamed_from) {
         present = kind.find(tx, caller.organisation, former).await?;
     }
+
     let owner = match present {
         Some(id) => sources::owner(tx, caller.organisation, kind.as_ref(), id).await?,
         None => None,
     };
     let rival = owner.as_ref().and_then(|owner| rival(owner, wanted));
-    if let Some((noun, other, _)) = rival.filter(|_| wanted.take_over == Some(false)) {
+    if let Some((noun, other, _)) = rival
+        && wanted.take_over == Some(false)
+    {
         let rule = format!(
             "belongs to the {noun} {other}; choose another name, or take it with --take-over"
         );
         return Err(Problem::field("name", rule));
     }
+
     let mut put = kind.put(tx, work, body, present).await?;
     if caller.role < Role::Editor {
         put.changes.retain(|_, change| *change != secret_change());
     }
     let Some(id) = put.id else { return Ok(put) };
-    // A client that names no repository leaves the resource with the one that it has.
+
+    // If the request does not specify a repository, keep the resource's existing one.
     let kept = owner.as_ref().filter(|_| rival.is_none()).and_then(|it| it.repository.clone());
     let new =
         Owner { source: wanted.source.clone(), repository: wanted.repository.clone().or(kept) };
     sources::set(tx, caller.organisation, (kind.as_ref(), &[id]), (&new, &wanted.paths)).await?;
+
     if present.is_some() && (owner.is_none() || rival.is_some()) {
         let changes = match rival {
             Some((_, from, to)) => Diff::between(&Field::AppliedBy(from), &Field::AppliedBy(to)),
@@ -68,7 +74,8 @@ pub(super) async fn put(
     Ok(put)
 }
 
-/// If `owner` is somebody else: what differs, its value there, and its value in the request.
+/// Checks whether `owner` differs from the request's source or repository. If so, returns the name
+/// of the field, its stored value and its requested value.
 fn rival<'a>(
     owner: &'a Owner,
     wanted: &'a ApplyOptions,
@@ -80,7 +87,7 @@ fn rival<'a>(
     Some(("repository", other, own))
 }
 
-/// The stored repository and that of the request, if both are known and differ.
+/// Returns the stored and requested repositories if both are set and they differ.
 pub(super) fn other_repository<'a>(
     stored: Option<&'a str>,
     wanted: &'a ApplyOptions,

@@ -1,11 +1,12 @@
-//! Orders monitors so that each one comes after those that it depends on.
+//! Sorts monitors topologically, so that each comes after its dependencies.
 
 use std::collections::{BTreeMap, BTreeSet};
 
-/// Returns positions in `monitors`, each of which is a name with the names that it depends on.
+/// Returns the indices of `monitors`, given as `(name, dependencies)`, in dependency order.
 ///
-/// It goes round the list, and takes each monitor whose parents are taken. If the rest depends on
-/// each other in a circle, it takes the next one, which works if its parents are stored already.
+/// This cycles through the list, emitting each monitor whose dependencies have been emitted. If the
+/// remaining monitors form a cycle, the next one is emitted anyway, which can be applied if its
+/// dependencies are already stored.
 pub(super) fn parents_first(monitors: &[(&str, &[String])]) -> Vec<usize> {
     let mut children: BTreeMap<&str, Vec<usize>> =
         monitors.iter().map(|(name, _)| (*name, Vec::new())).collect();
@@ -18,6 +19,7 @@ pub(super) fn parents_first(monitors: &[(&str, &[String])]) -> Vec<usize> {
             }
         }
     }
+
     let mut rest: BTreeSet<usize> = (0..monitors.len()).collect();
     let mut ready: BTreeSet<usize> =
         rest.iter().copied().filter(|one| missing[*one] == 0).collect();
@@ -26,6 +28,7 @@ pub(super) fn parents_first(monitors: &[(&str, &[String])]) -> Vec<usize> {
         let from = ordered.last().copied().unwrap_or(0);
         let next = |set: &BTreeSet<usize>| set.range(from..).next().or(set.first()).copied();
         let Some(index) = next(&ready).or_else(|| next(&rest)) else { return ordered };
+
         ready.remove(&index);
         rest.remove(&index);
         ordered.push(index);
@@ -44,7 +47,7 @@ mod tests {
     use proptest::prelude::*;
     use std::collections::VecDeque;
 
-    /// The same order by brute force, in quadratic time.
+    /// A quadratic-time reference implementation of `dependency_order`.
     fn by_rotation(monitors: &[(&str, &[String])]) -> Vec<usize> {
         let mut rest: VecDeque<usize> = (0..monitors.len()).collect();
         let mut open: BTreeSet<&str> = monitors.iter().map(|(name, _)| *name).collect();

@@ -1,4 +1,4 @@
-//! Deletes the resources that a source does not have any more.
+//! Deletes resources that are no longer defined by their source.
 
 use super::answer::Answer;
 use super::one::other_repository;
@@ -13,8 +13,8 @@ use std::collections::{BTreeMap, BTreeSet, VecDeque};
 use std::path::Path;
 use uuid::Uuid;
 
-/// Deletes all but those that were `seen`. If another resource still names one, it tries again after
-/// the others.
+/// Deletes the source's resources that are not in `applied`. A resource that is still referenced is
+/// retried after the others.
 pub(super) async fn prune(
     tx: &mut Tx,
     caller: Caller,
@@ -28,13 +28,16 @@ pub(super) async fn prune(
     let known = known.filter_map(|one| Some((one.kind.parse().ok()?, one.resource_id, one.paths)));
     let mut rest: VecDeque<(Kind, Uuid, _)> =
         known.filter(|(kind, id, _)| !seen.contains(&(*kind, *id))).collect();
-    // The first kinds name monitors, and monitors and routes name channels.
+
+    // Delete referrers first: the first group references monitors, and monitors and routes
+    // reference channels.
     rest.make_contiguous().sort_by_key(|(kind, ..)| match kind {
         Kind::MaintenanceWindow | Kind::StatusPage | Kind::Objective | Kind::ReportSchedule => 0,
         Kind::Monitor | Kind::Route => 1,
         Kind::Channel => 2,
         Kind::Secret => 3,
     });
+
     let mut waited = 0;
     while let Some((kind, id, paths)) = rest.pop_front() {
         if kind == Kind::Monitor {
@@ -50,6 +53,7 @@ pub(super) async fn prune(
             waited = 0;
             continue;
         }
+
         match kind.end(tx, caller, id).await {
             Ok(name) => {
                 sources::forget(tx, organisation, (kind.as_ref(), vec![id])).await?;
@@ -72,7 +76,7 @@ pub(super) async fn prune(
     Ok(())
 }
 
-/// `paths` has each monitor with the paths that it came from.
+/// Deletes monitors in bulk. `paths` maps each monitor's ID to the paths that it was applied from.
 async fn prune_monitors(
     tx: &mut Tx,
     caller: Caller,
@@ -87,6 +91,7 @@ async fn prune_monitors(
             answer.refuse_prune(kind, name, problem.into_errors()?)?;
             continue;
         }
+
         let warnings = referrers.of(&name).map(MonitorReference::warning);
         let warnings = warnings.chain(from_elsewhere(&paths[&id], &wanted.paths)).collect();
         answer.prune(kind, name, warnings)?;
@@ -94,7 +99,7 @@ async fn prune_monitors(
     Ok(sources::forget(tx, caller.organisation, (kind.as_ref(), ids)).await?)
 }
 
-/// The warning for a resource that came from a path which this request has not read.
+/// Returns a warning if a resource was applied from a path that this request did not read.
 fn from_elsewhere(before: &[String], read: &[String]) -> Option<String> {
     let is_read =
         |path: &String| read.iter().any(|it| it == "." || Path::new(path).starts_with(it));

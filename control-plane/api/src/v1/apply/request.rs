@@ -1,6 +1,8 @@
-//! Splits the body of `POST /apply` into its resources, and checks their number and size.
+//! Splits the body of `POST /apply` into individual resources, and enforces limits on their number
+//! and size.
 //!
-//! The resources stay text until each one is applied. Parsed together, they would take gigabytes.
+//! Each resource is kept as raw JSON until it is applied, because parsing them all at once could
+//! take gigabytes.
 
 use super::{ApplyOptions, Kind};
 use crate::Problem;
@@ -21,25 +23,25 @@ use std::collections::BTreeMap;
 use std::fmt;
 use strum::VariantArray;
 
-/// A resource as text, with the fields that decide when it is applied.
+/// A resource as raw JSON, plus the fields needed to determine the order in which to apply it.
 pub(super) struct Resource {
     pub(super) kind: String,
     pub(super) name: String,
     pub(super) renamed_from: Option<String>,
     pub(super) depends_on: Vec<String>,
-    /// The `source` of a secret.
+    /// For a secret, its `source` field.
     pub(super) secret_source: Option<String>,
     json: Bytes,
 }
 
-/// The list of resources in a body.
+/// Locates the `resources` list in a request body without parsing its contents.
 #[derive(Deserialize)]
 struct Outline<'a> {
     #[serde(borrow)]
     resources: Option<&'a RawValue>,
 }
 
-/// Reads a body, and reserves the memory for work on its largest resource.
+/// Parses a request body, and reserves enough memory to process its largest resource.
 pub(super) fn read(
     body: &Bytes,
     limits: &LimitsSettings,
@@ -48,18 +50,21 @@ pub(super) fn read(
     let json = body.strip_prefix(BYTE_ORDER_MARK).unwrap_or(body);
     let list = match serde_json::from_slice::<Outline>(json) {
         Ok(outline) => outline.resources.map(RawValue::get).filter(|list| list.starts_with('[')),
-        // The usual parser says better what is wrong.
+        // Fall through to the regular parser, which gives better error messages.
         Err(_) if weigh(json).is_ok() => None,
         Err(error) if error.is_data() => None,
         Err(error) => return Err(not_json(&error)),
     };
     let wanted = settings(body, list, memory)?;
-    // The usual parser takes one text as a list. As an empty one, it would prune everything.
+
+    // Require an actual array. The regular parser accepts a single string as a list, and treating
+    // that as empty would prune everything.
     let list = list.ok_or_else(|| Problem::field("resources", "must be a list"))?;
     let most = Kind::VARIANTS.iter().map(|kind| kind.most(limits)).sum();
     let mut list = serde_json::Deserializer::from_str(list);
-    // The list is valid JSON, so only its length can be wrong.
+    // The list is known to be valid JSON, so this can only fail if it is too long.
     let items = list.deserialize_seq(Items(most)).map_err(|_| too_many(most, "resources"))?;
+
     let (mut resources, mut heaviest) = (Vec::new(), 0);
     for (index, item) in items.into_iter().enumerate() {
         let refused = |rule: String| Problem::field(format!("resources[{index}]"), rule);
@@ -69,6 +74,7 @@ pub(super) fn read(
         memory.reserve(resource.bytes())?;
         resources.push(resource);
     }
+
     for kind in Kind::VARIANTS {
         if resources.iter().filter(|one| one.kind == kind.as_ref()).count() > kind.most(limits) {
             return Err(too_many(kind.most(limits), &format!("of the kind {}", kind.as_ref())));
@@ -78,7 +84,8 @@ pub(super) fn read(
     Ok((wanted, resources))
 }
 
-/// Parses the body with an empty list in place of `list`, which is a part of it.
+/// Parses the request's options by substituting `[]` for `list`, which must be a subslice of
+/// `body`.
 fn settings(body: &[u8], list: Option<&str>, memory: &Memory) -> Result<ApplyOptions, Problem> {
     let parts = list.map_or([body, &[], &[]], |list| {
         let start = list.as_ptr().addr() - body.as_ptr().addr();
@@ -111,39 +118,42 @@ fn not_json(error: &serde_json::Error) -> Problem {
 }
 
 impl Resource {
-    /// `Err` is the rule that it breaks.
+    /// Extracts the ordering fields from a resource's JSON, or returns a validation message.
     fn new(json: Bytes) -> Result<Self, &'static str> {
         let fields: BTreeMap<String, &RawValue> =
             serde_json::from_slice(&json).map_err(|_| "must be an object")?;
         if fields.is_empty() {
             return Err("must have a kind and a name");
         }
-        let text = |value: &RawValue| {
+        let parse_truncated = |value: &RawValue| {
             serde_json::from_str::<String>(value.get()).ok().map(|text| shortened(&text))
         };
-        let field = |name| fields.get(name).and_then(|value| text(value)).unwrap_or_default();
+        let truncated_field =
+            |name| fields.get(name).and_then(|value| parse_truncated(value)).unwrap_or_default();
+
         let parents = fields.get("depends_on").map(|list| serde_json::from_str(list.get()));
         let parents: Vec<&RawValue> = parents.and_then(Result::ok).unwrap_or_default();
-        let depends_on = parents.into_iter().filter_map(text).take(PARENTS).collect();
-        let kind = Kind::written(&field("kind"))
-            .map_or_else(|| field("kind"), |it| it.as_ref().to_owned());
+        let depends_on = parents.into_iter().filter_map(parse_truncated).take(PARENTS).collect();
+        let kind = Kind::written(&truncated_field("kind"))
+            .map_or_else(|| truncated_field("kind"), |kind| kind.as_ref().to_owned());
+
         let whole =
             |name| fields.get(name).and_then(|it| serde_json::from_str::<String>(it.get()).ok());
         let bounded =
             |name: String| name.chars().take(SUPPRESSION_TEXT_CHARS + 1).collect::<String>();
         let (name, renamed_from) =
             (whole("name").map(bounded).unwrap_or_default(), whole("renamed_from").map(bounded));
-        let source = fields.get("source").filter(|_| kind == Kind::Secret.as_ref());
+        let source = if kind == Kind::Secret.as_ref() { fields.get("source") } else { None };
         let secret_source = source.and_then(|source| serde_json::from_str(source.get()).ok());
         Ok(Self { kind, name, renamed_from, depends_on, secret_source, json: json.clone() })
     }
 
-    /// Its size in the body, bytes.
+    /// Returns the length of the resource's JSON in bytes.
     pub(super) fn size(&self) -> usize {
         self.json.len()
     }
 
-    /// Its memory besides the body.
+    /// Returns the memory used in addition to the shared request body.
     fn bytes(&self) -> usize {
         let texts = [&self.kind, &self.name]
             .into_iter()
@@ -153,7 +163,8 @@ impl Resource {
         size_of::<Self>() + texts.map(|text| size_of::<String>() + text.len()).sum::<usize>()
     }
 
-    /// The body for the resource's own `POST`, which uses `kind` for the `type` of a file.
+    /// Converts the resource into the body of its kind's `POST` request, in which `type` is called
+    /// `kind`.
     pub(super) fn body(&self) -> Result<JsonBody, Problem> {
         let mut body: Map<String, Value> =
             serde_json::from_slice(&self.json).map_err(|error| not_json(&error))?;
@@ -164,8 +175,9 @@ impl Resource {
         if body.remove("renamed_from").is_some_and(|it| !it.is_string() && !it.is_null()) {
             return Err(Problem::field("renamed_from", "must be the former name"));
         }
+
         let mut body = Value::Object(body);
-        // YAML reads `tier: 1` as a number.
+        // Convert label values to strings, because YAML parses `tier: 1` as a number.
         for place in ["/labels", "/match/labels", "/matchers/labels"] {
             let labels =
                 body.pointer_mut(place).and_then(Value::as_object_mut).into_iter().flatten();
@@ -177,7 +189,7 @@ impl Resource {
     }
 }
 
-/// Reads the items of a list as text. Fails if it has more than this number.
+/// Collects a list's elements as raw JSON, failing if there are more than the given number.
 struct Items(usize);
 
 impl<'de> Visitor<'de> for Items {

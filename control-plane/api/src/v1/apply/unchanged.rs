@@ -1,6 +1,7 @@
-//! Finds the monitors that need no change, before the transaction begins.
+//! Identifies unchanged monitors before the write transaction starts.
 //!
-//! Most monitors of a large request are such. On SQLite, results and the reports of jobs would wait for their comparison.
+//! Most monitors in a large request are unchanged. Comparing them inside the transaction would
+//! block check results and heartbeat pings on SQLite.
 
 use super::Kind;
 use super::request::Resource;
@@ -13,7 +14,7 @@ use hyperverge_control_store::monitors::{self, Monitor};
 use hyperverge_protocol::names::{is_slug, to_slug};
 use std::collections::BTreeMap;
 
-/// By the position of a resource: the id and the revision of the monitor that equals it.
+/// Maps a resource's index in the request to the ID and revision of the identical stored monitor.
 pub(super) type UnchangedMonitors = BTreeMap<usize, (MonitorId, i64)>;
 
 pub(super) async fn find(
@@ -31,20 +32,21 @@ pub(super) async fn find(
         let mut stored: BTreeMap<String, Monitor> =
             stored.await?.into_iter().map(|it| (it.spec.name.clone(), it)).collect();
         drop(tx);
+
         for (index, resource) in batch {
             let Some(monitor) = stored.remove(&to_slug(resource.name.clone())) else { continue };
             let draft = resource.body().and_then(|body| Monitors::draft(&body));
             if draft.is_ok_and(|draft| Monitors::is_unchanged(api, caller, &monitor, draft)) {
                 unchanged.insert(*index, (monitor.id, monitor.revision));
             }
-            // Nothing else lets other requests run.
+            // Yield explicitly, because this loop has no other await points.
             tokio::task::yield_now().await;
         }
     }
     Ok(unchanged)
 }
 
-/// The names under which these monitors can be stored.
+/// Returns the resources' names as slugs, skipping any that are invalid.
 pub(super) fn names<'a>(resources: impl Iterator<Item = &'a Resource>) -> Vec<String> {
     resources.map(|it| to_slug(it.name.clone())).filter(|name| is_slug(name)).collect()
 }

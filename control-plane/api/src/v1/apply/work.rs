@@ -1,4 +1,4 @@
-//! Applies the resources in an order in which each one finds those that it names.
+//! Applies resources in dependency order, so that every reference can be resolved.
 
 use super::Kind;
 use super::answer::Answer;
@@ -31,6 +31,7 @@ pub(super) async fn all(
             answer.refuse(index, resource, vec![FieldProblem::new("kind", rule)])?;
         }
     }
+
     let (mut seen, mut secrets) = (BTreeSet::new(), Vec::new());
     let mut batch = Batch::new(work);
     for (kind, indices) in batches(resources) {
@@ -42,8 +43,9 @@ pub(super) async fn all(
             let resource = &resources[index];
             match batch.put(tx, kind, index, resource).await {
                 Ok(put) if put.id.is_none_or(|id| seen.insert((kind, id))) => {
-                    let changed = put.id.filter(|_| kind == Kind::Secret && !put.is_new);
-                    secrets.extend(changed.map(|id| (index, id, put.changes.clone())));
+                    if kind == Kind::Secret && !put.is_new {
+                        secrets.extend(put.id.map(|id| (index, id, put.changes.clone())));
+                    }
                     answer.put(index, kind, put)?;
                 }
                 Ok(_) => {
@@ -56,15 +58,18 @@ pub(super) async fn all(
                     answer.refuse(index, resource, errors)?;
                 }
             }
-            // A resource may need no query, and then nothing else lets other requests run.
+            // Yield explicitly, because applying a resource does not always await a query.
             tokio::task::yield_now().await;
         }
         batch.write(tx).await?;
     }
+
     if work.wanted.prune && !answer.is_refused() {
         prune(tx, work.caller, work.wanted, &seen, answer).await?;
     }
-    // At the end, so that a secret and its monitors can move to another host together.
+
+    // Propagate secret changes last, so that a secret and its monitors can move to a new host in
+    // the same request.
     for (index, id, changes) in secrets {
         if let Err(problem) =
             pass_on(tx, work.api, (work.caller.organisation, SecretId::from_uuid(id)), &changes)
@@ -76,7 +81,7 @@ pub(super) async fn all(
     Ok(())
 }
 
-/// Says why a parent does not exist although the files have it.
+/// Rewrites "unknown parent" errors where the parent is in the request but could not be created.
 fn explain_parents(errors: &mut [FieldProblem], resource: &Resource, all: &[Resource]) {
     for (index, parent) in resource.depends_on.iter().enumerate().take(PARENTS) {
         let unknown = unknown_parent(index);
@@ -89,7 +94,7 @@ fn explain_parents(errors: &mut [FieldProblem], resource: &Resource, all: &[Reso
     }
 }
 
-/// The positions of all resources in their order, in batches of one kind.
+/// Returns the indices of all resources in apply order, split into batches of a single kind.
 fn batches(resources: &[Resource]) -> Vec<(Kind, Vec<usize>)> {
     let mut batches = Vec::new();
     for &kind in Kind::VARIANTS {
@@ -98,8 +103,8 @@ fn batches(resources: &[Resource]) -> Vec<(Kind, Vec<usize>)> {
     batches
 }
 
-/// The positions of the resources of a kind, in the order in which they are applied. Renames come
-/// first, so that a new resource can take a name that another one gives up.
+/// Returns the indices of the resources of `kind`, in apply order. Renames come first, so that a
+/// new resource can reuse a name that has been freed.
 fn in_order(resources: &[Resource], kind: Kind) -> Vec<usize> {
     let mut these: Vec<_> =
         resources.iter().enumerate().filter(|(_, one)| one.kind == kind.as_ref()).collect();

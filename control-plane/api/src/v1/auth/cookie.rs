@@ -1,4 +1,5 @@
-//! Stores the refresh token in a cookie. Scripts cannot read it, and only the `auth` paths get it.
+//! Cookies for the refresh token and the OIDC sign-in state. They are `HttpOnly`, and scoped to the
+//! `auth` paths.
 
 use crate::credentials::cookie;
 use crate::limits::REFRESH_LIFETIME;
@@ -8,18 +9,19 @@ use std::time::Duration;
 
 const NAME: &str = "hyperverge_session";
 
-/// The header that stores `token` in the browser.
+/// Returns a `Set-Cookie` header that stores the refresh token.
 pub(super) fn keep(token: &str, is_https: bool) -> HeaderMap {
     set(token, REFRESH_LIFETIME.as_secs(), is_https)
 }
 
-/// The header that deletes the cookie.
+/// Returns a `Set-Cookie` header that deletes the session cookie.
 pub(super) fn forget(is_https: bool) -> HeaderMap {
     set("", 0, is_https)
 }
 
 fn set(token: &str, seconds: u64, is_https: bool) -> HeaderMap {
-    // Browsers do not store a secure cookie over plain HTTP.
+    // Only set `Secure` with HTTPS, because browsers ignore secure cookies received over plain
+    // HTTP.
     let secure = if is_https { "; Secure" } else { "" };
     let cookie = format!(
         "{NAME}={token}; Path=/api/v1/auth; HttpOnly; SameSite=Strict; Max-Age={seconds}{secure}"
@@ -28,14 +30,14 @@ fn set(token: &str, seconds: u64, is_https: bool) -> HeaderMap {
     value.map(|value| HeaderMap::from_iter([(SET_COOKIE, value)])).unwrap_or_default()
 }
 
-/// The refresh token that the browser sent.
+/// Returns the refresh token from the session cookie.
 pub(super) fn read(headers: &HeaderMap) -> Option<String> {
     cookie(headers, NAME)
 }
 
 const JOURNEY: &str = "hyperverge_oidc";
 
-/// The header that stores the state of a sign-in through the provider, until the browser comes
+/// Returns a `Set-Cookie` header that stores the OIDC sign-in state until the provider redirects
 /// back.
 pub(super) fn journey(sealed: &str, life: Duration, is_https: bool) -> HeaderMap {
     let secure = if is_https { "; Secure" } else { "" };
@@ -47,7 +49,7 @@ pub(super) fn journey(sealed: &str, life: Duration, is_https: bool) -> HeaderMap
     value.map(|value| HeaderMap::from_iter([(SET_COOKIE, value)])).unwrap_or_default()
 }
 
-/// The state that the browser sent back.
+/// Returns the encrypted OIDC sign-in state from its cookie.
 pub(super) fn read_journey(headers: &HeaderMap) -> Option<String> {
     cookie(headers, JOURNEY)
 }

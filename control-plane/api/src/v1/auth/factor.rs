@@ -1,4 +1,4 @@
-//! Checks the second factor of a sign-in.
+//! Verifies two-factor authentication (2FA) codes.
 
 use crate::{Api, Problem};
 use hyperverge_control_core::people::second_factor::recovery_hash;
@@ -7,16 +7,16 @@ use hyperverge_control_store::second_factors;
 use hyperverge_control_store::users::User;
 use std::net::{IpAddr, Ipv4Addr};
 
-/// The result of the check.
+/// The result of verifying a 2FA code.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub(in crate::v1) enum Code {
-    /// The code is correct, or the account needs none.
+    /// The code is correct, or the account does not use 2FA.
     Good,
     Missing,
     Wrong,
 }
 
-/// Checks a code of the authenticator or a recovery code. Each code works once.
+/// Verifies an authenticator code or recovery code. Each code can be used only once.
 pub(in crate::v1) async fn require(
     api: &Api,
     user: &User,
@@ -28,6 +28,7 @@ pub(in crate::v1) async fn require(
     drop(tx);
     let Some((factor, Some(_))) = factor else { return Ok(Code::Good) };
     let Some(code) = code.filter(|code| !code.trim().is_empty()) else { return Ok(Code::Missing) };
+
     let attempt = count_code(api, user)?;
     let mut tx = api.shared.store.begin().await?;
     let is_good = match factor.step(code, hyperverge_control_base::clock::wall_ms()) {
@@ -35,6 +36,7 @@ pub(in crate::v1) async fn require(
         None => second_factors::take_code(&mut tx, whose, recovery_hash(code)).await?,
     };
     tx.commit().await?;
+
     if !is_good {
         return Ok(Code::Wrong);
     }
@@ -42,8 +44,10 @@ pub(in crate::v1) async fn require(
     Ok(Code::Good)
 }
 
-/// Counts an attempt with a code, which is wrong until the caller says that it succeeded. All
-/// networks and endpoints share the delay, and a correct password does not end it.
+/// Records a 2FA attempt, which counts as a failure until the caller reports success.
+///
+/// The resulting backoff is shared by all networks and endpoints, and is not reset by a correct
+/// password.
 pub(in crate::v1) fn count_code(api: &Api, user: &User) -> Result<Origin, Problem> {
     let network = IpAddr::from(Ipv4Addr::UNSPECIFIED).into();
     let origin = Origin { account: format!("code of {}", user.id), network, is_known: true };

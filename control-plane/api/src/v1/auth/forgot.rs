@@ -1,4 +1,4 @@
-//! `POST /auth/forgot`: mails a link to choose a new password.
+//! `POST /auth/forgot`, which emails a password reset link.
 
 use crate::client::ClientNetwork;
 use crate::input::JsonBody;
@@ -14,7 +14,7 @@ use hyperverge_control_store::links::{self, Link, RESET};
 use hyperverge_control_store::users;
 use serde::Deserialize;
 
-/// The account with the forgotten password.
+/// A request for a password reset link.
 #[derive(Deserialize, utoipa::ToSchema)]
 #[serde(deny_unknown_fields)]
 pub(super) struct Forgotten {
@@ -22,8 +22,8 @@ pub(super) struct Forgotten {
     email: String,
 }
 
-/// Mails a link to choose a new password. If there is no such account, it sends nothing, and the
-/// answer is the same. An account of the sign-in provider gets no link.
+/// Emails a password reset link. The response is the same if the account does not exist, but no
+/// email is sent. SSO accounts do not receive a reset link.
 #[utoipa::path(post, path = "/auth/forgot", tag = "auth", operation_id = "forgot_password", security(()),
     request_body = Forgotten, responses((status = 202, description = "A mail is sent if there is such an account")))]
 pub(super) async fn forgot(
@@ -33,15 +33,19 @@ pub(super) async fn forgot(
 ) -> Result<StatusCode, Problem> {
     let Forgotten { email } = body.read()?;
     let account = email::normalise(&email).map_err(|problem| Problem::invalid(vec![problem]))?;
-    // The limits are those of wrong passwords, but mails count separately.
+
+    // Apply the same limits as for failed sign-ins, but with a separate counter.
     let origin = Origin { account, network, is_known: false };
     let now = hyperverge_control_base::clock::monotonic();
     api.mails.attempt(&origin, now).map_err(Problem::too_many_requests)?;
+
     let mut tx = api.shared.store.begin().await?;
     let Some((user, _)) = users::by_email(&mut tx, &origin.account).await? else {
         return Ok(StatusCode::ACCEPTED);
     };
-    // The answer does not wait for a mail, because its delay would reveal whether the account exists.
+
+    // Send emails in the background, because the response time would otherwise reveal whether the
+    // account exists.
     let settings = &api.shared.settings().oidc;
     if !methods::may_reset_password(&mut tx, settings, &user).await? {
         let lead = format!(
@@ -56,6 +60,7 @@ pub(super) async fn forgot(
         );
         return Ok(StatusCode::ACCEPTED);
     }
+
     let (token, hash) = opaque::LINK.mint(&mut hyperverge_control_base::clock::rng());
     let now = tx.now().await?;
     let link = Link {
@@ -68,6 +73,7 @@ pub(super) async fn forgot(
     };
     links::put(&mut tx, RESET, &link, hash).await?;
     tx.commit().await?;
+
     let mail = AccountMail {
         to: user.email,
         subject: "Choose a new password for HyperVerge",

@@ -1,4 +1,5 @@
-//! `POST /auth/invitation`: reads an invitation. The token is in the body, so that no log has it.
+//! `POST /auth/invitation`, which looks up an invitation. The token is sent in the body to keep it
+//! out of logs.
 
 use crate::input::JsonBody;
 use crate::{Api, Problem};
@@ -10,23 +11,24 @@ use hyperverge_control_store::links::{self, INVITATION};
 use hyperverge_control_store::organisations;
 use serde::{Deserialize, Serialize};
 
-/// Names an invitation.
+/// Identifies an invitation.
 #[derive(Deserialize, utoipa::ToSchema)]
 #[serde(deny_unknown_fields)]
 pub(super) struct InvitationToken {
-    /// The token in the link of the invitation.
+    /// The token from the invitation link.
     token: String,
 }
 
-/// What the invited person sees before they join.
+/// The details shown to an invited user before they accept.
 #[derive(Serialize, utoipa::ToSchema)]
 pub(super) struct InvitationDetails {
-    /// The invited address.
+    /// The email address that was invited.
     email: String,
     role: Role,
     /// The name of the organisation.
     organisation: String,
-    /// The address of the person who invited, also through one of their API tokens.
+    /// The email address of the user who sent the invitation, either directly or through an API
+    /// token.
     #[schema(required = false)]
     invited_by: Option<String>,
 }
@@ -35,7 +37,7 @@ pub(super) fn gone() -> Problem {
     Problem::gone("this invitation is used, withdrawn or expired; ask for another one")
 }
 
-/// Returns who has invited whom. The invitation stays usable.
+/// Returns the details of an invitation without accepting it.
 #[utoipa::path(post, path = "/auth/invitation", tag = "auth", operation_id = "read_invitation", security(()),
     request_body = InvitationToken,
     responses((status = 200, body = InvitationDetails), (status = 410, description = "The invitation is used, withdrawn or expired")))]
@@ -45,6 +47,7 @@ pub(super) async fn read(
 ) -> Result<Json<InvitationDetails>, Problem> {
     let InvitationToken { token } = body.read()?;
     let hash = opaque::LINK.hash_of(&token).ok_or_else(gone)?;
+
     let mut tx = api.shared.store.read().await?;
     let now = tx.now().await?;
     let link = links::find(&mut tx, INVITATION, hash, now).await?.ok_or_else(gone)?;

@@ -16,20 +16,20 @@ use hyperverge_control_store::links::{self, INVITATION};
 use hyperverge_control_store::users::{self, User};
 use serde::Deserialize;
 
-/// An invitation, and the password for the new account.
+/// A request to accept an invitation and set the new account's password.
 #[derive(Deserialize, utoipa::ToSchema)]
 #[serde(deny_unknown_fields)]
 pub(super) struct Joining {
-    /// The token in the link of the invitation.
+    /// The token from the invitation link.
     token: String,
     #[schema(format = Password, min_length = 8, max_length = 1024)]
     password: String,
-    /// `true` returns the refresh token as a cookie, as in `POST /auth/login`.
+    /// If `true`, the refresh token is returned in a cookie, as for `POST /auth/login`.
     #[serde(default)]
     cookie: bool,
 }
 
-/// Creates the account of an invitation, and signs in.
+/// Accepts an invitation, creating the account and signing in.
 #[utoipa::path(post, path = "/auth/join", tag = "auth", operation_id = "join", security(()),
     request_body = Joining,
     responses((status = 200, body = types::TokenPair), (status = 410, description = "The invitation is used, withdrawn or expired")))]
@@ -42,7 +42,9 @@ pub(super) async fn join(
     let joining: Joining = body.read()?;
     password::check(&joining.password).map_err(|problem| Problem::invalid(vec![problem]))?;
     let hash = opaque::LINK.hash_of(&joining.token).ok_or_else(gone)?;
-    // Check the link before the hash of the password, which takes much time.
+
+    // Validate the link before hashing the password, which is slow. This transaction is rolled
+    // back, so the link is not consumed yet.
     let mut tx = api.shared.store.begin().await?;
     let now = tx.now().await?;
     let link = links::take(&mut tx, INVITATION, hash.clone(), now).await?.ok_or_else(gone)?;
@@ -52,6 +54,7 @@ pub(super) async fn join(
         return Err(Problem::forbidden(super::PASSWORDS_OFF));
     }
     drop(tx);
+
     let password_hash = api.passwords.hash(joining.password).await?;
     let user = User {
         organisation: link.organisation_id,
@@ -61,6 +64,7 @@ pub(super) async fn join(
         generation: 1,
         created_at: now,
     };
+
     let mut tx = api.shared.store.begin().await?;
     links::take(&mut tx, INVITATION, hash, now).await?.ok_or_else(gone)?;
     users::insert(&mut tx, &user, &password_hash).await.map_err(|error| match error {
@@ -69,6 +73,7 @@ pub(super) async fn join(
     })?;
     let changes = Diff::added(&Field::Role(user.role));
     audit::about_person(&mut tx, &Author::person(&user, network), "joined", &user, changes).await?;
+
     let family = hyperverge_control_base::clock::new_id();
     let pair = issue(&mut tx, &api, &user, family, client_of(&headers)).await?;
     tx.commit().await?;

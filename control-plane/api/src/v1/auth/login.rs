@@ -1,4 +1,4 @@
-//! `POST /auth/login`: signs in with e-mail and password.
+//! `POST /auth/login`, which signs in with an email address and password.
 
 use super::{client_of, issue, recognise};
 use crate::client::ClientNetwork;
@@ -10,7 +10,8 @@ use http::HeaderMap;
 use hyperverge_api_types as types;
 use hyperverge_control_store::audit;
 
-/// Signs in with e-mail and password. After a wrong password, the next attempt must wait (429).
+/// Signs in with an email address and password. After a failed attempt, retrying too soon returns
+/// HTTP 429.
 #[utoipa::path(post, path = "/auth/login", tag = "auth", security(()),
     request_body = types::Credentials,
     responses((status = 200, body = types::TokenPair), (status = 401, description = "Wrong e-mail or password"),
@@ -24,6 +25,7 @@ pub(super) async fn login(
     let credentials: types::Credentials = body.read()?;
     let in_cookie = credentials.cookie;
     let user = recognise(&api, &api.throttle, network, credentials).await?;
+
     let mut tx = api.shared.store.begin().await?;
     audit::sign_in(&mut tx, &user, network, "password").await?;
     let pair =

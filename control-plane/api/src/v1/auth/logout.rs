@@ -7,7 +7,7 @@ use axum::extract::State;
 use http::{HeaderMap, StatusCode};
 use hyperverge_control_store::login_sessions;
 
-/// Ends the session. Its access token and its refresh token stop working.
+/// Signs out, invalidating the session's access and refresh tokens.
 #[utoipa::path(post, path = "/auth/logout", tag = "auth", responses((status = 204)))]
 pub(super) async fn logout(
     State(api): State<Api>,

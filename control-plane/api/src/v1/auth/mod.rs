@@ -1,4 +1,4 @@
-//! Signing in and out.
+//! Authentication endpoints.
 
 mod cookie;
 mod factor;
@@ -45,7 +45,7 @@ pub(super) fn router() -> OpenApiRouter<Api> {
         .routes(routes!(logout::logout))
 }
 
-/// Paths that exist only with the prefix `/api/v1`.
+/// Returns the routes that are only served under the `/api/v1` prefix.
 pub(super) fn account_router() -> OpenApiRouter<Api> {
     OpenApiRouter::default()
         .routes(routes!(invitation::read))
@@ -57,7 +57,8 @@ pub(super) fn account_router() -> OpenApiRouter<Api> {
         .routes(routes!(oidc::callback::callback))
 }
 
-/// The answer, with the refresh token in a cookie if the client wants that.
+/// Builds the response for a token pair, moving the refresh token into a cookie if `use_cookie` is
+/// set.
 fn answer(mut pair: types::TokenPair, api: &Api, in_cookie: bool) -> Response {
     match in_cookie {
         true => {
@@ -68,9 +69,9 @@ fn answer(mut pair: types::TokenPair, api: &Api, in_cookie: bool) -> Response {
     }
 }
 
-/// Adds a refresh token to the session `family`, and signs an access token.
+/// Stores a new refresh token for the session, and signs an access token.
 ///
-/// `client` is the name of the browser or program, for a new session.
+/// `client` is the user agent, which is only given for a new session.
 async fn issue(
     tx: &mut Tx,
     api: &Api,
@@ -94,6 +95,7 @@ async fn issue(
         client,
     };
     login_sessions::insert(tx, &session, hash).await?;
+
     let wall = hyperverge_control_base::clock::wall_ms();
     let access_token = api
         .access
@@ -108,7 +110,7 @@ async fn issue(
     })
 }
 
-/// The name of the browser or program, from `User-Agent`.
+/// Returns the truncated `User-Agent` header.
 fn client_of(headers: &HeaderMap) -> Option<String> {
     let text = headers.get(USER_AGENT)?.to_str().ok()?;
     Some(text.chars().take(limits::CLIENT_CHARS).collect())

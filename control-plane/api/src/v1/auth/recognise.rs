@@ -1,4 +1,4 @@
-//! Finds the account of an e-mail address and a password. Wrong passwords delay the next attempt.
+//! Password authentication, with backoff after failed attempts.
 
 use super::factor::{self, Code};
 use crate::{Api, Problem};
@@ -11,15 +11,16 @@ use hyperverge_control_store::audit::{self, Author, Diff, Field};
 use hyperverge_control_store::users::{self, User};
 use hyperverge_control_store::{Tx, known_addresses};
 
-/// Returns the account if the password is correct, and remembers the network. `throttle` counts
-/// wrong passwords.
+/// Verifies the credentials and returns the user, recording `network` as known for their account.
+/// Failed attempts are counted by `throttle`.
 pub(in crate::v1) async fn recognise(
     api: &Api,
     throttle: &Throttle,
     network: Network,
     credentials: types::Credentials,
 ) -> Result<User, Problem> {
-    // An invalid address gets the same answer, after the same time, as an unknown one.
+    // Treat a malformed email address like an unknown one, so that the response and its timing are
+    // identical.
     let account = email::normalise(&credentials.email).unwrap_or_default();
     let mut tx = api.shared.store.read().await?;
     let is_known = known_addresses::contains(&mut tx, &account, network).await?;
@@ -29,12 +30,14 @@ pub(in crate::v1) async fn recognise(
         None => None,
     };
     drop(tx);
+
     let origin = Origin { account, network, is_known };
     throttle
         .attempt(&origin, hyperverge_control_base::clock::monotonic())
         .map_err(Problem::too_many_requests)?;
     let matches = api.passwords.matches(credentials.password, stored, is_known).await;
     let matches = matches.inspect_err(|_| throttle.undecided(&origin))?;
+
     let wrong = Problem::unauthenticated("e-mail or password is wrong");
     let failed = |problem| {
         throttle.failed(&origin, hyperverge_control_base::clock::monotonic());
@@ -59,6 +62,7 @@ pub(in crate::v1) async fn recognise(
             }
         }
     };
+
     let mut tx = api.shared.store.begin().await?;
     let changes = Diff::added(&[Field::Method("password"), Field::Reason(reason)]);
     audit::refused_sign_in(&mut tx, &Author::person(&user, network), changes).await?;
@@ -66,7 +70,7 @@ pub(in crate::v1) async fn recognise(
     failed(problem)
 }
 
-/// Why even the correct password does not sign this person in.
+/// Returns the reason, if any, that the user cannot sign in even with the correct password.
 pub(in crate::v1) async fn password_barrier(
     api: &Api,
     tx: &mut Tx,

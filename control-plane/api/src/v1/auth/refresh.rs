@@ -13,11 +13,12 @@ use hyperverge_control_store::login_sessions::{self, Use};
 use hyperverge_control_store::users;
 use hyperverge_logging::warn;
 
-/// Two tabs of a browser share one cookie, so both may use it within this time, in milliseconds.
+/// How long a refresh token in a cookie can be reused. Browser tabs share the cookie, and may
+/// refresh at almost the same time.
 const SAME_MOMENT_MS: TimeDelta = TimeDelta::from_secs(30);
 
-/// Exchanges a refresh token for new tokens. A refresh token works once. A second use ends the
-/// session, because the token may be stolen.
+/// Exchanges a refresh token for new tokens. Each refresh token can be used only once. Reusing one
+/// ends the session, because the token may have been stolen.
 #[utoipa::path(post, path = "/auth/refresh", tag = "auth", security(()),
     request_body = types::RefreshRequest,
     responses((status = 200, body = types::TokenPair), (status = 401, description = "The refresh token is invalid, used or expired")))]
@@ -32,6 +33,7 @@ pub(super) async fn refresh(
     let ended =
         || Problem::unauthenticated("the refresh token is not valid any more; sign in again");
     let hash = token.and_then(|token| opaque::REFRESH.hash_of(&token)).ok_or_else(ended)?;
+
     let mut tx = api.shared.store.begin().await?;
     let now = tx.now().await?;
     let session = match login_sessions::spend(&mut tx, hash, now).await? {
@@ -52,17 +54,21 @@ pub(super) async fn refresh(
         }
         Use::Refused => return Err(ended()),
     };
+
     let user = users::get(&mut tx, session.organisation, session.user).await?;
     let Some(user) = user.filter(|user| user.generation == session.generation) else {
         return Err(ended());
     };
-    // Without passwords, only sessions of linked accounts go on.
+
+    // If passwords are disabled, only accounts linked to the SSO provider can refresh their
+    // sessions.
     let settings = &api.shared.settings().oidc;
     if !methods::allows_passwords(&mut tx, settings, user.organisation).await?
         && !methods::is_linked(&mut tx, settings, &user).await?
     {
         return Err(ended());
     }
+
     let pair = issue(&mut tx, &api, &user, session.family, None).await?;
     tx.commit().await?;
     Ok(super::answer(pair, &api, in_cookie))

@@ -17,7 +17,7 @@ use hyperverge_logging::info;
 use serde::Serialize;
 use uuid::Uuid;
 
-/// The new account.
+/// The newly registered account.
 #[derive(Serialize, utoipa::ToSchema)]
 pub(super) struct Registered {
     id: Uuid,
@@ -27,7 +27,7 @@ pub(super) struct Registered {
     created_at: ApiTimestamp,
 }
 
-/// Registers the owner of a new installation. After that, registration is closed.
+/// Registers the owner of a new installation. Registration is closed afterwards.
 #[utoipa::path(post, path = "/auth/register", tag = "auth", security(()),
     request_body = types::Credentials,
     responses((status = 201, body = Registered), (status = 403, description = "Registration is closed, or the setup code is wrong")))]
@@ -41,15 +41,18 @@ pub(super) async fn register(
     let email = judge(&credentials)?;
     require_open(&api).await?;
     setup::require_code(&api, credentials.setup_code.as_deref())?;
+
     let origin = Origin { account: email, network, is_known: false };
     api.throttle
         .attempt(&origin, hyperverge_control_base::clock::monotonic())
         .map_err(Problem::too_many_requests)?;
+
     let password_hash = api.passwords.hash(credentials.password).await?;
     let owner = become_owner(&api, &origin.account, &password_hash).await?;
     api.throttle.succeeded(&origin);
     setup::keep_address(&api, &headers);
     info!(user = %owner.id, "the first owner registered");
+
     let registered = Registered {
         id: owner.id.as_uuid(),
         email: origin.account,
@@ -80,7 +83,8 @@ fn closed() -> Problem {
     Problem::forbidden("registration is closed, because there is an owner; sign in instead")
 }
 
-/// Creates the owner. If several people register at once, the first commit wins.
+/// Creates the organisation and its owner. If several users register concurrently, the first to
+/// commit wins.
 async fn become_owner(api: &Api, email: &str, password_hash: &str) -> Result<User, Problem> {
     let mut tx = api.shared.store.begin().await?;
     let now = tx.now().await?;
@@ -92,6 +96,7 @@ async fn become_owner(api: &Api, email: &str, password_hash: &str) -> Result<Use
         generation: 1,
         created_at: now,
     };
+
     let organisation = owner.organisation;
     if !organisations::claim_installation(&mut tx, organisation, owner.id, now).await? {
         return Err(closed());

@@ -1,4 +1,4 @@
-//! `POST /auth/reset`: sets a new password with the link of a mail.
+//! `POST /auth/reset`, which sets a new password using an emailed reset link.
 
 use crate::client::ClientNetwork;
 use crate::input::JsonBody;
@@ -12,7 +12,7 @@ use hyperverge_control_store::links::{self, RESET};
 use hyperverge_control_store::{access, users};
 use serde::Deserialize;
 
-/// The token in the link, and the new password.
+/// A request to reset a password using the token from a reset link.
 #[derive(Deserialize, utoipa::ToSchema)]
 #[serde(deny_unknown_fields)]
 pub(super) struct Reset {
@@ -21,7 +21,8 @@ pub(super) struct Reset {
     password: String,
 }
 
-/// Sets a new password, and ends all sessions of the account. A second factor stays.
+/// Sets a new password and ends all of the account's sessions. Two-factor authentication remains
+/// enabled.
 #[utoipa::path(post, path = "/auth/reset", tag = "auth", operation_id = "reset_password", security(()),
     request_body = Reset,
     responses((status = 204), (status = 410, description = "The link was used or has expired")))]
@@ -34,19 +35,22 @@ pub(super) async fn reset(
     password::check(&password).map_err(|problem| Problem::invalid(vec![problem]))?;
     let gone = || Problem::gone("this link was used or has expired; ask for another");
     let hash = opaque::LINK.hash_of(&token).ok_or_else(gone)?;
+
     let mut tx = api.shared.store.begin().await?;
     let now = tx.now().await?;
     links::take(&mut tx, RESET, hash.clone(), now).await?.ok_or_else(gone)?;
     drop(tx);
+
     let password_hash = api.passwords.hash(password).await?;
     let mut tx = api.shared.store.begin().await?;
     let link = links::take(&mut tx, RESET, hash, now).await?.ok_or_else(gone)?;
-    // The address may have passed to another account since.
+    // Look up the user by ID, because the email address may since have moved to another account.
     let user =
         users::get(&mut tx, link.organisation_id, link.created_by).await?.ok_or_else(gone)?;
     if !methods::may_reset_password(&mut tx, &api.shared.settings().oidc, &user).await? {
         return Err(gone());
     }
+
     access::change_password(&mut tx, &user, &password_hash, None).await?;
     let author = Author::person(&user, network);
     audit::about_person(&mut tx, &author, "reset the password of", &user, Diff::default()).await?;

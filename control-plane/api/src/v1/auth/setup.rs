@@ -1,4 +1,4 @@
-//! The first registration at an installation on one host.
+//! First-time registration on a single-host installation.
 
 use crate::{Api, Problem};
 use http::HeaderMap;
@@ -7,7 +7,8 @@ use hyperverge_control_base::one_host::OneHost;
 use hyperverge_control_base::settings::{Settings, origin};
 use hyperverge_logging::warn;
 
-/// Strangers can reach such an installation, so only somebody with its code may become the owner.
+/// Requires the setup code on a single-host installation, which may be publicly reachable before it
+/// has an owner.
 pub(super) fn require_code(api: &Api, typed: Option<&str>) -> Result<(), Problem> {
     match OneHost::of(&api.shared.settings()) {
         Some(host) if !typed.is_some_and(|typed| host.is_code(typed)) => Err(Problem::forbidden(
@@ -18,13 +19,14 @@ pub(super) fn require_code(api: &Api, typed: Option<&str>) -> Result<(), Problem
     }
 }
 
-/// Makes the address in the owner's browser the default of `public_url`. Behind NAT or in a
-/// container, the host does not know that address.
+/// Uses the origin of the owner's browser as the default `public_url`. The server cannot determine
+/// this URL itself when it is behind NAT or in a container.
 pub(super) fn keep_address(api: &Api, headers: &HeaderMap) {
     let settings = api.shared.settings();
     let host = OneHost::of(&settings).filter(|_| settings.server.is_url_guessed);
     let url = headers.get(ORIGIN).and_then(|value| origin(value.to_str().ok()?).ok());
     let Some((host, url)) = host.zip(url) else { return };
+
     if let Err(error) = host.keep_public_url(&url) {
         warn!(%error, "the owner's address is lost at the next start; set server.public_url");
     }

@@ -22,8 +22,8 @@ use serde_json::json;
 
 const DAY_MS: TimeDelta = TimeDelta::from_days(1);
 
-/// Runs stored results through a proposed policy, and compares its notifications with those that
-/// were sent. Changes and sends nothing.
+/// Replays stored results against a proposed policy, and compares the resulting notifications with
+/// those actually sent. Nothing is changed, and no notifications are sent.
 #[utoipa::path(post, path = "/backtests", tag = "monitors", operation_id = "create_backtest",
     request_body = types::NewBacktest, responses((status = 200, body = types::Backtest)))]
 pub(super) async fn create(
@@ -35,6 +35,7 @@ pub(super) async fn create(
     let organisation = caller.organisation;
     let mut tx = api.shared.store.read().await?;
     let now = tx.now().await?;
+
     let until = wanted.to.map_or(now, Timestamp::from);
     let from = wanted.from.map_or(until.saturating_sub(DAY_MS), Timestamp::from);
     let mut broken = Vec::from_iter(span_problem(from, until, now));
@@ -46,6 +47,7 @@ pub(super) async fn create(
     if present.kind == Kind::Heartbeat {
         return Err(Problem::field("monitor", "must not be a job, because no region checks it"));
     }
+
     let proposed = propose(&present, wanted)?;
     broken.extend(proposed.problems);
     broken.extend(unknown_regions(&mut tx, organisation, &proposed.value).await?);
@@ -53,10 +55,12 @@ pub(super) async fn create(
     if !problems.is_empty() {
         return Err(Problem::invalid(problems));
     }
+
     let proposed = proposed.value;
     let group_wait = api.shared.settings().correlator.group_wait.as_millis();
     let group_wait_ms = TimeDelta::from_millis(i64::try_from(group_wait).unwrap_or(i64::MAX));
     let question = Question { proposed, present, from, until, group_wait_ms };
+
     let Ok(_permit) = api.shared.backtest_permits.try_acquire() else {
         return Err(Problem::unavailable("too many backtests are running; try again"));
     };
@@ -86,7 +90,7 @@ fn span_problem(from: Timestamp, until: Timestamp, now: Timestamp) -> Option<Fie
     Some(FieldProblem::new(field, rule))
 }
 
-/// Finds the monitor. A deleted one is as it was before it was deleted.
+/// Finds a monitor by ID or name. For a deleted monitor, returns its last revision.
 async fn find(
     tx: &mut Tx,
     organisation: OrganisationId,
@@ -106,11 +110,12 @@ async fn find(
     if let Some(found) = found {
         return Ok(Some((id, found.spec)));
     }
+
     let last = history::revisions(tx, organisation, id, now).await?.pop();
     Ok(last.map(|last| (id, last.spec)))
 }
 
-/// The present specification with the proposed policy and regions.
+/// Returns the current specification with the proposed policy and regions applied.
 fn propose(
     present: &MonitorSpec,
     wanted: types::NewBacktest,
@@ -120,13 +125,15 @@ fn propose(
     if let Some(regions) = wanted.regions {
         merge(&mut target, json!({ "regions": regions }));
     }
+
     let mut proposed: Draft<MonitorSpec> = JsonBody(target.to_string().into()).draft()?;
     proposed.problems = hyperverge_control_core::secrets::named::check_monitor(
         &proposed.value,
         Some(&proposed.value),
         proposed.problems,
     );
-    // The other fields are unchanged, but `__redacted__` in them would break rules.
+    // Ignore errors in the other fields. They are unchanged, but their `__redacted__` markers can
+    // fail validation.
     proposed.problems.retain(|problem| {
         ["policy", "regions"].iter().any(|section| problem.field.starts_with(section))
     });
@@ -134,7 +141,7 @@ fn propose(
 }
 
 /// Returns an error for each unknown region. Retired regions are allowed, because their results are
-/// stored.
+/// still stored.
 async fn unknown_regions(
     tx: &mut Tx,
     organisation: OrganisationId,

@@ -1,4 +1,4 @@
-//! Backtests: which notifications another policy would have sent.
+//! Backtests, which show the notifications that a different policy would have sent.
 
 mod create;
 mod views;

@@ -1,4 +1,4 @@
-//! The answer of a backtest.
+//! Converts backtest reports to API responses.
 
 use crate::Timestamp as ApiTimestamp;
 use hyperverge_api_types as types;

@@ -1,4 +1,4 @@
-//! `GET /board/checks`: the newest checks of the monitors that a list shows.
+//! `GET /board/checks`, which returns the latest checks for the monitors visible in a list.
 
 use crate::caller::Viewer;
 use crate::input::Params;
@@ -16,41 +16,41 @@ use std::cmp::Reverse;
 use std::collections::BTreeMap;
 use uuid::Uuid;
 
-/// The monitors.
+/// Selects the monitors whose checks are returned.
 #[derive(Debug, Deserialize, utoipa::IntoParams)]
 #[serde(deny_unknown_fields)]
 #[into_params(parameter_in = Query)]
 pub(super) struct ChecksQuery {
-    /// The ids of 1 to 100 monitors, separated by commas.
+    /// A comma-separated list of 1 to 100 monitor IDs.
     monitor: String,
 }
 
-/// The newest checks of monitors.
+/// The latest checks of the requested monitors.
 #[derive(Serialize, utoipa::ToSchema)]
 pub(super) struct BoardChecks {
-    /// The monitors, sorted by id. Those that no region has checked may be left out.
+    /// The monitors, sorted by ID. Monitors that have never been checked may be omitted.
     items: Vec<MonitorChecks>,
 }
 
-/// The newest checks of a monitor.
+/// The latest checks of one monitor.
 #[derive(Serialize, utoipa::ToSchema)]
 struct MonitorChecks {
     monitor: Uuid,
-    /// At most 30 checks of all regions, the newest first.
+    /// Up to 30 checks across all regions, most recent first.
     checks: Vec<BoardCheck>,
 }
 
-/// A check, in brief.
+/// A summary of one check.
 #[derive(Serialize, utoipa::ToSchema)]
 struct BoardCheck {
     region: String,
     due_at: ApiTimestamp,
     outcome: Outcome,
-    /// The duration in milliseconds.
+    /// The response time in milliseconds.
     duration: f64,
 }
 
-/// Returns the outcome and the duration of the newest checks, for many monitors at once.
+/// Returns the outcome and response time of the latest checks for multiple monitors.
 #[utoipa::path(get, path = "/board/checks", tag = "monitors", operation_id = "get_board_checks",
     params(ChecksQuery), responses((status = 200, body = BoardChecks)))]
 pub(super) async fn checks(
@@ -60,6 +60,7 @@ pub(super) async fn checks(
 ) -> Result<Json<BoardChecks>, Problem> {
     let ids = monitor_ids(&query.monitor)?;
     let mut tx = api.shared.store.read().await?;
+
     let mut found: BTreeMap<MonitorId, Vec<BoardCheck>> = BTreeMap::new();
     for series in series::of_monitors(&mut tx, caller.organisation, ids).await? {
         let latest = results::latest(&mut tx, &series, BOARD_CHECKS).await?;
@@ -73,6 +74,7 @@ pub(super) async fn checks(
         checks.sort_by_key(|check| Reverse(check.due_at.0));
         checks.truncate(BOARD_CHECKS);
     }
+
     let items = found
         .into_iter()
         .map(|(monitor, checks)| MonitorChecks { monitor: monitor.as_uuid(), checks });

@@ -1,4 +1,4 @@
-//! Reads monitors as the board shows them.
+//! Loads monitors as dashboard items.
 
 use crate::Timestamp as ApiTimestamp;
 use hyperverge_api_types as types;
@@ -10,14 +10,14 @@ use hyperverge_control_store::states::{self, MonitorRegions, RegionItem};
 use hyperverge_control_store::{StoreError, Tx, groups, regions, suppressions};
 use std::collections::BTreeMap;
 
-/// What all monitors of a board share.
+/// Organisation-wide state needed to build dashboard items.
 pub(super) struct Surroundings {
     organisation: OrganisationId,
     pub(super) now: Timestamp,
     pub(super) regions: Vec<String>,
     pub(super) behind_seconds: Option<i64>,
     suppressions: Vec<Suppression>,
-    /// Until when the silence of their group covers these monitors.
+    /// Maps each monitor that is silenced through its incident group to the end of that silence.
     silenced_members: BTreeMap<MonitorId, Timestamp>,
 }
 
@@ -34,6 +34,7 @@ impl Surroundings {
         } else {
             BTreeMap::new()
         };
+
         Ok(Self {
             organisation,
             now,
@@ -44,7 +45,7 @@ impl Surroundings {
         })
     }
 
-    /// These monitors in the order of their ids, without `held_until`.
+    /// Loads the items for the given monitors, sorted by ID. `held_until` is left unset.
     pub(super) async fn items(
         &self,
         tx: &mut Tx,
@@ -71,6 +72,7 @@ fn item(seen: MonitorRegions, regions: &[String]) -> types::BoardItem {
             seats[place] = Some(seat(region));
         }
     }
+
     let spec = std::sync::Arc::unwrap_or_clone(seen.spec);
     types::BoardItem {
         id: seen.monitor_id.as_uuid(),

@@ -1,7 +1,8 @@
-//! Caches the board of each organisation, with the time of each change.
+//! Caches each organisation's dashboard, recording when each item last changed.
 //!
-//! Reading all monitors for each console would need too much time, so all consoles share one cache.
-//! Its times come from the database. So a console misses nothing if another process answers next.
+//! All consoles share one cache, because loading every monitor for each console would be too slow.
+//! Timestamps come from the database, so a console does not miss changes when its next request goes
+//! to another process.
 
 use super::Shown;
 use super::read::{Reading, for_size};
@@ -17,28 +18,30 @@ use std::time::{Duration, Instant};
 
 #[derive(Debug, Default)]
 pub(super) struct Board {
-    /// When the board was last read, and how long that took.
+    /// When the last refresh happened, and how long it took.
     pub(super) read_at: Option<(Instant, Duration)>,
-    /// The database's times of the last and of the first reading.
+    /// The database time of the last refresh.
     now: Timestamp,
+    /// The earliest database time from which changes are known, initially that of the first
+    /// refresh.
     first: Timestamp,
     regions: Vec<String>,
     counts: types::BoardCounts,
     behind_seconds: Option<i64>,
-    /// Each monitor, with the time at which its last change was noticed.
+    /// Each monitor's item, with the time at which its last change was detected.
     items: BTreeMap<MonitorId, (Timestamp, Arc<types::BoardItem>)>,
     gone: Vec<(Timestamp, MonitorId)>,
 }
 
 impl Board {
-    /// Whether to read the board again. After a slow reading, the next one waits longer.
+    /// Returns `true` if a refresh is due. The interval grows when refreshes are slow.
     pub(super) fn is_stale(&self) -> bool {
         self.read_at.is_none_or(|(at, took)| {
             at.elapsed() >= (took * 10).clamp(BOARD_FRESH, self.oldest() / 3)
         })
     }
 
-    /// Whether a request gets the board as it is, while it is read again.
+    /// Returns `true` if requests can be served from the cache while a refresh is in progress.
     pub(super) fn answers_meanwhile(&self) -> bool {
         self.items.len() > BOARD_MONITORS
             && self.read_at.is_some_and(|(at, _)| at.elapsed() < self.oldest())
@@ -52,7 +55,8 @@ impl Board {
         let now = around.now;
         for mut item in items {
             item.held_until = around.held_until(&item);
-            // Replicas read a large board in different turns, so a console may have missed this.
+            // On a large dashboard, always resend unhealthy monitors. Replicas refresh them at
+            // different times, so a console may have missed the change.
             let mut regions = item.seats.iter().flatten();
             let repeats = self.items.len() > BOARD_MONITORS
                 && item.enabled
@@ -66,11 +70,13 @@ impl Board {
                 self.items.insert(MonitorId::from_uuid(item.id), (now, Arc::new(item)));
             }
         }
+
         let forgotten = now - BOARD_REMEMBERED_MS;
         self.gone.retain(|(at, _)| *at > forgotten);
         for id in gone {
             self.gone.extend(self.items.remove(&id).map(|_| (now, id)));
         }
+
         self.counts = types::BoardCounts::default();
         for (changed_at, item) in self.items.values_mut() {
             self.counts.add(item.enabled, item.verdict.known());
@@ -79,7 +85,9 @@ impl Board {
                 (*changed_at, Arc::make_mut(item).held_until) = (now, until);
             }
         }
-        // Monitors that were deleted before the first reading are not known.
+
+        // Change history cannot start before the first refresh, because earlier deletions are
+        // unknown.
         self.first =
             if self.first == Timestamp::UNIX_EPOCH { now } else { self.first.max(forgotten) };
         (self.regions, self.behind_seconds, self.now) =
@@ -87,11 +95,13 @@ impl Board {
     }
 
     pub(super) fn answer(&self, since: Option<Timestamp>) -> Result<types::Board<Shown>, Problem> {
-        // `since` may come from another process, and be slightly newer than this cache.
+        // Accept a `since` slightly newer than this cache, because it may have come from another
+        // process.
         let known = self.first..self.now.saturating_add(BOARD_REMEMBERED_MS);
         if since.is_some_and(|since| !known.contains(&since)) {
             return Err(Problem::gone("`since` is too old; leave it out"));
         }
+
         let since = since.unwrap_or(Timestamp::MIN);
         let changed = self.items.values().filter(|(at, _)| *at > since);
         let gone = self.gone.iter().filter(|(at, _)| *at > since && since > Timestamp::MIN);

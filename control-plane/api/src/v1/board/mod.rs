@@ -1,6 +1,6 @@
-//! `GET /board`: returns all monitors, and then only changes.
+//! `GET /board`, which returns all monitors for the dashboard and then incremental updates.
 //!
-//! Consoles call it every two seconds. `kept` caches the monitors for all of them.
+//! Each console polls it every two seconds, so the data comes from a shared `cache`.
 
 mod checks;
 mod items;
@@ -30,16 +30,16 @@ pub(super) fn router() -> OpenApiRouter<Api> {
         .routes(routes!(checks::checks))
 }
 
-/// The time of the client's last answer.
+/// Query parameters for polling the dashboard.
 #[derive(Debug, Deserialize, utoipa::IntoParams)]
 #[serde(deny_unknown_fields)]
 #[into_params(parameter_in = Query)]
 struct BoardQuery {
-    /// The `next` of the previous answer. Without it, the answer has all monitors.
+    /// The `next` value from the previous response. Omit it to get all monitors.
     since: Option<i64>,
 }
 
-/// An item of the cache.
+/// A cached item that can be serialised without being copied.
 struct Shown(Arc<types::BoardItem>);
 
 impl Serialize for Shown {
@@ -48,8 +48,8 @@ impl Serialize for Shown {
     }
 }
 
-/// Returns all monitors with their state in each region. Send `next` as `since` to get only
-/// changes.
+/// Returns all monitors with their state in each region. To get only subsequent changes, pass the
+/// returned `next` value as `since`.
 #[utoipa::path(get, path = "/board", tag = "monitors", operation_id = "get_board", params(BoardQuery),
     responses((status = 200, body = types::Board), (status = 410, description = "`since` is too old; leave it out")))]
 async fn board(

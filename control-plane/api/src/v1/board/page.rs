@@ -1,4 +1,5 @@
-//! `GET /board/page`: the worst monitors first. It reads the regions of only those on the page.
+//! `GET /board/page`, which lists monitors with the least healthy first. Region states are loaded
+//! only for the monitors on the page.
 
 use super::items::Surroundings;
 use crate::caller::Viewer;
@@ -32,8 +33,9 @@ fn parse_position(key: &str) -> Option<Position> {
     Some((state.parse().ok()?, time.parse().ok()?, id.parse().ok()?))
 }
 
-/// Returns the counts of all monitors, and a page of them: down, degraded, unknown, up, and then paused. The newest
-/// failure comes first. A monitor whose state changes between two pages can be on both, or on none.
+/// Returns state counts for all monitors, and one page of monitors. They are ordered down,
+/// degraded, unknown, up and then paused, with the most recent failure first. A monitor whose state
+/// changes between requests may appear on two pages or be skipped.
 #[utoipa::path(get, path = "/board/page", tag = "monitors", operation_id = "get_board_page", params(PageQuery),
     responses((status = 200, body = types::BoardPage)))]
 pub(super) async fn page(
@@ -46,12 +48,14 @@ pub(super) async fn page(
     let around = Surroundings::read(&mut tx, caller.organisation).await?;
     let ranking = Ranking::read(&mut tx, caller.organisation).await?;
     let counts = counts(ranking.counts(&mut tx).await?);
+
     let positions = ranking.page(&mut tx, after, rows).await?;
     let page = Paged::new(positions, &query, |(state, time, id)| format!("{state} {time} {id}"))?;
     let ids: Vec<MonitorId> = page.0.items.iter().map(|(.., id)| *id).collect();
     let mut items = around.items(&mut tx, &ids).await?;
     items.sort_by_cached_key(|item| ids.iter().position(|id| *id == MonitorId::from_uuid(item.id)));
     items.iter_mut().for_each(|item| item.held_until = around.held_until(item));
+
     let (regions, behind_seconds) = (around.regions, around.behind_seconds);
     Ok(page.respond(|types::Page { next_cursor, .. }| types::BoardPage {
         regions,

@@ -1,5 +1,7 @@
-//! Reads the monitors of a board: all whose verdict or specification has changed, and the next of
-//! the others, for the newest checks of their regions.
+//! Loads dashboard updates from the database.
+//!
+//! Each update includes every monitor whose verdict or specification has changed. Unchanged
+//! monitors are reloaded in round-robin order to pick up their regions' latest checks.
 
 use super::items::Surroundings;
 use crate::limits::{BOARD_CYCLE, BOARD_FULL_SPEED, BOARD_MONITORS, BOARD_READERS};
@@ -12,20 +14,20 @@ use hyperverge_control_store::{Store, StoreError};
 use std::collections::BTreeMap;
 use std::time::Duration;
 
-/// What one reading changes on a board.
+/// The changes to apply to a dashboard after a refresh.
 pub(super) struct Reading {
     pub(super) around: Surroundings,
     pub(super) items: Vec<types::BoardItem>,
     pub(super) gone: Vec<MonitorId>,
 }
 
-/// What was read last.
+/// Loads incremental dashboard updates by tracking the state seen in the previous refresh.
 #[derive(Debug, Default)]
 pub(super) struct Reader {
     at: Timestamp,
     regions: Vec<String>,
     stamps: BTreeMap<MonitorId, Stamp>,
-    /// The position of the next unchanged monitor to read.
+    /// Index of the next unchanged monitor to reload.
     next: usize,
 }
 
@@ -39,6 +41,7 @@ impl Reader {
         let around = Surroundings::read(&mut tx, organisation).await?;
         let (now, regions) = (around.now, around.regions.clone());
         let stamps = states::stamps(&mut tx, organisation).await?;
+
         let (count, age) = (stamps.len().max(1), now.abs_diff(self.at).to_std());
         let leaves_time = count > BOARD_FULL_SPEED && states::is_catching_up(&mut tx, now).await?;
         let turn = match (regions == self.regions, leaves_time) {
@@ -46,28 +49,33 @@ impl Reader {
             (true, true) => 0,
             (true, false) => unchanged_to_read(count, age),
         };
+
         let is_next = |place: usize| (place + count - self.next % count) % count < turn;
         let due = stamps.iter().enumerate();
         let due = due
             .filter(|(place, (id, stamp))| is_next(*place) || self.stamps.get(id) != Some(stamp));
         let due: Vec<MonitorId> = due.map(|(_, (id, _))| *id).collect();
         drop(tx);
-        // A monitor that changes meanwhile gets another stamp, so the next reading has it again.
+
+        // If a monitor changes during this load, its stamp changes too, so the next refresh reloads
+        // it.
         let page = |ids| items(store, &around, ids);
         let pages: Vec<_> = due.chunks(BOARD_MONITORS).map(page).collect();
         let items = stream::iter(pages).buffer_unordered(BOARD_READERS).try_concat().await?;
+
         let gone = self.stamps.keys().filter(|id| !stamps.contains_key(id)).copied().collect();
         *self = Self { at: now, regions, stamps, next: (self.next + turn) % count };
         Ok(Reading { around, items, gone })
     }
 }
 
-/// Stretches `time` for a board of `count` monitors, so that its share of the database is bounded.
+/// Scales `duration` with the number of monitors, to bound the database load of a large dashboard.
 pub(super) fn for_size(time: Duration, count: usize) -> Duration {
     time.mul_f64(count.max(BOARD_FULL_SPEED) as f64 / BOARD_FULL_SPEED as f64)
 }
 
-/// How many of `count` monitors have their turn after `age`.
+/// Returns the number of unchanged monitors to reload, given the total `count` and the `age` of the
+/// last refresh.
 fn unchanged_to_read(count: usize, age: Duration) -> usize {
     let share = age.div_duration_f64(for_size(BOARD_CYCLE, count));
     ((count as f64 * share) as usize).max(BOARD_MONITORS).min(count)

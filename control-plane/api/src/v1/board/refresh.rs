@@ -1,4 +1,5 @@
-//! Reads a board again when a request finds it stale. One task reads at a time.
+//! Refreshes a cached dashboard when a request finds it stale. Only one task refreshes a dashboard
+//! at a time.
 
 use super::kept::Board;
 use super::read::Reader;
@@ -9,7 +10,7 @@ use std::collections::BTreeMap;
 use std::sync::Arc;
 use tokio::sync::{Mutex, OwnedMutexGuard};
 
-/// The boards of this process, by organisation.
+/// In-process dashboard cache, keyed by organisation ID.
 #[derive(Debug, Default)]
 pub(crate) struct Boards(Mutex<BTreeMap<OrganisationId, SharedBoard>>);
 
@@ -20,7 +21,8 @@ struct SharedBoard {
 }
 
 impl Boards {
-    /// The organisation's board, once it is fresh enough.
+    /// Locks and returns the organisation's dashboard, waiting for a refresh if it is too stale to
+    /// serve.
     pub(super) async fn of(
         &self,
         store: &Store,
@@ -31,11 +33,14 @@ impl Boards {
         if !board.is_stale() || (board.answers_meanwhile() && shared.reader.try_lock().is_err()) {
             return Ok(board);
         }
-        // The task goes on if the client gives up, so that its next request succeeds.
+
+        // Refresh in a separate task that outlives a cancelled request, so that the client's retry
+        // succeeds.
         let reading = tokio::spawn(shared.clone().refresh(store.clone(), organisation));
         if board.answers_meanwhile() {
             return Ok(board);
         }
+
         drop(board);
         reading.await.map_err(|_| StoreError::Unavailable(sqlx::Error::WorkerCrashed))??;
         Ok(shared.board.lock_owned().await)
@@ -44,7 +49,7 @@ impl Boards {
 
 impl SharedBoard {
     async fn refresh(self, store: Store, organisation: OrganisationId) -> Result<(), StoreError> {
-        // Without a limit, tasks would queue up while the database does not answer.
+        // The timeout prevents refresh tasks from piling up while the database is unresponsive.
         let reader = tokio::time::timeout(crate::limits::BOARD_QUEUE, self.reader.lock()).await;
         let mut reader = reader.map_err(|_| StoreError::Busy(sqlx::Error::PoolTimedOut))?;
         if self.board.lock().await.is_stale() {

@@ -1,4 +1,4 @@
-//! Applies channels that files describe.
+//! Applies channels defined in configuration files.
 
 use super::create::insert;
 use super::delete::end;
@@ -29,6 +29,7 @@ impl Applied for Channels {
         let organisation = caller.organisation;
         let mut wanted: Value = body.read()?;
         let name = to_slug(wanted["name"].as_str().unwrap_or_default().to_owned());
+
         let Some(id) = present else {
             let made = insert(tx, api, organisation, body.copied(&returned::CHANNEL)?).await?;
             let changes = Diff::added(&made.channel);
@@ -43,8 +44,9 @@ impl Applied for Channels {
             audit::record(tx, &caller, act).await?;
             return Ok(Put { id: Some(id), name, is_new: true, changes: changes.into() });
         };
-        // Only these fields get their defaults. A channel that was disabled because its receiver is
-        // gone stays disabled, unless the file has `enabled`.
+
+        // Reset omitted fields to their defaults. `enabled` is deliberately excluded, so that a
+        // channel disabled because its receiver is gone stays disabled unless the file enables it.
         for (field, default) in [
             ("default", json!(true)),
             ("templates", json!({})),
@@ -55,6 +57,7 @@ impl Applied for Channels {
                 wanted[field] = default;
             }
         }
+
         let present = super::references::lock(tx, organisation, id, Some(&name)).await?;
         let (_, change) = JsonBody(wanted.to_string().into()).returned(&returned::CHANNEL, id)?;
         let (_, changes) = revise(tx, api, &caller, present, change).await?;

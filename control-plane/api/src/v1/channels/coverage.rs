@@ -17,13 +17,13 @@ use hyperverge_control_store::monitors;
 use hyperverge_protocol::monitor::MonitorSpec;
 use std::collections::{BTreeMap, BTreeSet};
 
-/// How many monitors the answer lists.
+/// Maximum number of monitors listed in the response.
 const LISTED: usize = 20;
-/// How many monitors and channels its sentence names.
+/// Maximum number of monitor names, and of channel names, in the warning message.
 const NAMED: usize = 3;
 
-/// Finds the monitors without a working channel. A channel does not work if it is disabled, or has accepted
-/// nothing for two minutes of attempts.
+/// Lists monitors that have no working notification channel. A channel is not working if it is
+/// disabled, or if every delivery attempt has failed for two minutes.
 #[utoipa::path(get, path = "/channels/coverage", tag = "notification", operation_id = "get_channel_coverage",
     responses((status = 200, body = types::ChannelCoverage)))]
 pub(super) async fn coverage(
@@ -35,10 +35,13 @@ pub(super) async fn coverage(
     let all = channels::all(&mut tx, caller.organisation).await?;
     let faults: BTreeMap<ChannelId, String> =
         all.iter().filter_map(|it| Some((it.id, fault(it, now)?))).collect();
-    // Every monitor has a channel then, so none needs to be read.
+
+    // If all channels work and there is a default channel, every monitor is covered, so skip
+    // loading the monitors.
     if faults.is_empty() && all.iter().any(|channel| channel.is_default) {
         return Ok(Json(types::ChannelCoverage::default()));
     }
+
     let recipients = channels::recipients(&mut tx, caller.organisation, now).await?;
     let (mut uncovered, mut causes) = (Vec::new(), BTreeSet::new());
     for monitor in monitors::enabled(&mut tx, caller.organisation).await?.values() {
@@ -48,6 +51,7 @@ pub(super) async fn coverage(
             causes.extend(own.iter().filter_map(|id| faults.get(id)).map(String::as_str));
         }
     }
+
     uncovered.sort_unstable();
     let (uncovered_count, warning) = (uncovered.len(), warning(&uncovered, &causes));
     uncovered.truncate(LISTED);

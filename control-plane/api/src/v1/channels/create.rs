@@ -22,12 +22,12 @@ use hyperverge_protocol::json::{Draft, joined};
 use hyperverge_protocol::problem::FieldProblem;
 use serde::Serialize;
 
-/// The new channel.
+/// A newly created channel.
 #[derive(Serialize, utoipa::ToSchema)]
 pub(super) struct CreatedChannel {
     #[serde(flatten)]
     pub(super) channel: types::Channel,
-    /// The signing secret of a webhook (`whsec_…`). It is shown only once.
+    /// The webhook signing secret (`whsec_…`). It is returned only once.
     secret: Option<String>,
 }
 
@@ -38,7 +38,8 @@ impl Auditable for CreatedChannel {
     }
 }
 
-/// Creates a channel. Only this answer has the signing secret of a webhook.
+/// Creates a channel. For webhooks, the response includes the signing secret, which cannot be
+/// retrieved later.
 #[utoipa::path(post, path = "/channels", tag = "notification", operation_id = "create_channel",
     params(("Idempotency-Key" = Option<String>, Header, description = "The same key and body get the same answer for a day")),
     request_body = types::NewChannel, responses((status = 201, body = CreatedChannel)))]
@@ -57,7 +58,7 @@ pub(super) async fn create(
     create.finish(&api, &made).await
 }
 
-/// Stores a new channel.
+/// Validates and stores a new channel.
 pub(super) async fn insert(
     tx: &mut Tx,
     api: &Api,
@@ -72,10 +73,12 @@ pub(super) async fn insert(
     let config = judge(new, problems)?;
     let config =
         restore_channel(config, None).map_err(|problem| Problem::invalid(vec![problem]))?;
+
     if channels::count(tx, organisation).await? >= limits::CHANNELS {
         let detail = format!("an organisation may have at most {} channels", limits::CHANNELS);
         return Err(Problem::conflict(detail));
     }
+
     let id = hyperverge_control_base::clock::new_id();
     let is_signed = config.kind().info().is_signed;
     let (config, sealed_config) =
@@ -97,26 +100,34 @@ pub(super) async fn insert(
         revision: 1,
         created_at: tx.now().await?,
     };
+
     let keys = &api.shared.keys;
     let secret = is_signed
         .then(|| renew_keys(keys, &mut channel, None, &mut hyperverge_control_base::clock::rng()));
     let secret = secret.transpose().map_err(Problem::internal)?;
+
     channels::insert(tx, &channel).await.map_err(name_taken)?;
     let secret = secret.map(|secret| secret.reveal());
     Ok(CreatedChannel { channel: FromStored::from_stored(channel), secret })
 }
 
-/// Checks all fields, and returns every broken rule in one error.
+/// Validates a new channel and returns its configuration. All invalid fields are reported in a
+/// single error.
 fn judge(new: types::NewChannel, problems: Vec<FieldProblem>) -> Result<ChannelConfig, Problem> {
     let mut broken: Vec<FieldProblem> = name_problem(&new.name).into_iter().collect();
     broken.extend(new.templates.check());
     broken.extend(time_problems(new.remind_every, new.time_zone.as_deref()));
+
     let kind: Result<ChannelKind, UnknownChannelKind> = new.kind.parse();
     let config = match kind {
         Ok(kind) => ChannelConfig::read(kind, new.config),
         Err(rule) => Err(vec![FieldProblem::new("kind", rule.to_string())]),
     };
     let config = config.map_err(|more| broken.extend(more));
+
     let problems = joined(problems, broken);
-    config.ok().filter(|_| problems.is_empty()).ok_or_else(|| Problem::invalid(problems))
+    match config {
+        Ok(config) if problems.is_empty() => Ok(config),
+        _ => Err(Problem::invalid(problems)),
+    }
 }

@@ -14,8 +14,8 @@ use hyperverge_control_store::channels::{self, Channel};
 use hyperverge_control_store::named_secrets::uses;
 use hyperverge_control_store::{Tx, audit, deliveries};
 
-/// Deletes a channel with its waiting notifications and dead letters. Refused while a monitor, a
-/// route or an objective names it.
+/// Deletes a channel, along with its pending notifications and dead letters. Fails if a monitor,
+/// route or SLO references the channel.
 #[utoipa::path(delete, path = "/channels/{id}", tag = "notification", operation_id = "delete_channel",
     params(("id" = Uuid, Path, description = "The channel"),
         ("If-Match" = Option<String>, Header, description = "The ETag that you read. The answer is 412 if it has changed")),
@@ -35,7 +35,7 @@ pub(super) async fn delete(
     Ok(StatusCode::NO_CONTENT)
 }
 
-/// Deletes a locked channel.
+/// Deletes a channel that the caller has already locked.
 pub(super) async fn end(tx: &mut Tx, caller: &Caller, channel: &Channel) -> Result<(), Problem> {
     let (organisation, id) = (caller.organisation, channel.id);
     references::require_none(tx, channel).await?;

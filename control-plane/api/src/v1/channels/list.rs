@@ -8,7 +8,7 @@ use axum::extract::State;
 use hyperverge_api_types as types;
 use hyperverge_control_store::channels;
 
-/// Lists channels, the oldest first.
+/// Lists channels, oldest first.
 #[utoipa::path(get, path = "/channels", tag = "notification", operation_id = "list_channels",
     params(PageQuery), responses((status = 200, body = Page<types::Channel>)))]
 pub(super) async fn list(

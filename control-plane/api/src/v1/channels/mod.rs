@@ -1,4 +1,4 @@
-//! Channels, which send notifications.
+//! Endpoints for managing notification channels.
 
 mod applied;
 mod coverage;
@@ -64,8 +64,10 @@ impl FromStored<Channel> for types::Channel {
     }
 }
 
-/// The revision. While the channel fails, the tag also has `failing_since`, which changes
-/// without a new revision.
+/// Returns the channel's ETag, which is based on its revision.
+///
+/// A failing channel's ETag also includes `failing_since`, because that field changes without a new
+/// revision.
 fn etag_of(channel: &types::Channel) -> HeaderValue {
     let tag = match channel.failing_since {
         None => etag(channel.revision),
@@ -74,7 +76,7 @@ fn etag_of(channel: &types::Channel) -> HeaderValue {
     with_source(tag, channel.source.as_ref())
 }
 
-/// The answers for these channels, with their sources.
+/// Converts stored channels to API responses, including the source that manages each channel.
 async fn show(
     tx: &mut Tx,
     organisation: OrganisationId,
@@ -89,12 +91,12 @@ async fn show(
     Ok(rows.into_iter().map(show).collect())
 }
 
-/// Returns an error if the name breaks a rule.
+/// Returns a validation error if `name` is not a valid slug.
 fn name_problem(name: &str) -> Option<FieldProblem> {
     (!is_slug(name)).then(|| FieldProblem::new("name", NAME_RULE))
 }
 
-/// The rules that `remind_every` and `time_zone` break.
+/// Returns the validation errors for `remind_every` and `time_zone`.
 fn time_problems(
     remind_every: Option<Span>,
     time_zone: Option<&str>,
@@ -102,7 +104,7 @@ fn time_problems(
     remind_every.and_then(check_reminder).into_iter().chain(time_zone.and_then(check_time_zone))
 }
 
-/// Converts a violated unique key to an error of the field `name`.
+/// Maps a unique constraint violation to an error on the `name` field.
 fn name_taken(error: StoreError) -> Problem {
     match error {
         StoreError::Conflict => Problem::taken("name", "is the name of another channel"),
@@ -110,7 +112,7 @@ fn name_taken(error: StoreError) -> Problem {
     }
 }
 
-/// Locks the channel until the commit, and returns it.
+/// Loads a channel and locks it for the rest of the transaction.
 async fn locked(
     tx: &mut Tx,
     organisation: OrganisationId,

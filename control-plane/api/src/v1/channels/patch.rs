@@ -29,37 +29,40 @@ use hyperverge_protocol::problem::FieldProblem;
 use serde::Deserialize;
 use serde_json::Value;
 
-/// The fields to change. Others keep their values.
+/// The channel fields to update. Omitted fields are left unchanged.
 #[derive(Deserialize, utoipa::ToSchema)]
 #[serde(deny_unknown_fields)]
 pub(super) struct ChannelChange {
-    /// The new name. Monitors, routes and objectives that name the channel follow.
+    /// The new name. Monitors, routes and SLOs that reference the channel are updated
+    /// automatically.
     #[schema(value_type = Option<inputs::Slug>)]
     #[serde(default, deserialize_with = "slugs")]
     name: Option<String>,
-    /// Cannot change. You can leave it out.
+    /// The channel kind. Optional, and cannot be changed.
     kind: Option<String>,
-    /// All settings of the kind. `__redacted__` keeps a secret, unless the host changes. The
-    /// signing secret of a webhook stays.
+    /// The complete configuration for this channel kind. Pass `__redacted__` to keep an existing
+    /// secret, provided that the host is unchanged. A webhook's signing secret is not affected.
     #[schema(value_type = Option<inputs::ChannelConfig>)]
     config: Option<Value>,
-    /// Your own title and text. `{}` restores the usual ones.
+    /// Custom title and text templates. Pass `{}` to restore the defaults.
     #[schema(value_type = Option<inputs::Templates>)]
     templates: Option<Templates>,
-    /// How often to remind of an outage that nobody acknowledges, 1m to 7d. Null: never.
+    /// Interval between reminders for an unacknowledged outage, from 1m to 7d. Null disables
+    /// reminders.
     #[schema(value_type = Option<Span>)]
     #[serde(default, deserialize_with = "or_default")]
     remind_every: Option<Option<Span>>,
-    /// The time zone of the times in its messages. Null: UTC.
+    /// The time zone used for timestamps in notifications. Null means UTC.
     #[schema(value_type = Option<String>, example = "Europe/Berlin")]
     #[serde(default, deserialize_with = "or_default")]
     time_zone: Option<Option<String>>,
     default: Option<bool>,
-    /// `true` also enables a channel that was disabled because its receiver is gone (410).
+    /// Whether the channel is enabled. Passing `true` also re-enables a channel that was disabled
+    /// because its receiver returned HTTP 410.
     enabled: Option<bool>,
 }
 
-/// Changes a channel.
+/// Updates a channel.
 #[utoipa::path(patch, path = "/channels/{id}", tag = "notification", operation_id = "change_channel",
     params(("id" = Uuid, Path, description = "The channel"),
         ("If-Match" = Option<String>, Header, description = "The ETag that you read. The answer is 412 if it has changed")),
@@ -77,6 +80,7 @@ pub(super) async fn patch(
     let present = references::lock(&mut tx, caller.organisation, id, name).await?;
     preconditions.require(present.revision)?;
     seen.require(present.revision)?;
+
     let (channel, changes) = revise(&mut tx, &api, &caller, present, change).await?;
     let view = super::show(&mut tx, caller.organisation, vec![channel]).await?.remove(0);
     if !changes.is_empty() {
@@ -89,7 +93,8 @@ pub(super) async fn patch(
     Ok(([(ETAG, super::etag_of(&view))], Json(view)).into_response())
 }
 
-/// Changes a locked channel. Returns the new channel and the changed fields.
+/// Updates a channel that the caller has already locked. Returns the updated channel and the
+/// changed fields.
 pub(super) async fn revise(
     tx: &mut Tx,
     api: &Api,
@@ -101,6 +106,7 @@ pub(super) async fn revise(
     if channel == present {
         return Ok((channel, Changes::new()));
     }
+
     channel.revision += 1;
     channels::update(tx, &channel, present.revision).await.map_err(name_taken)?;
     if channel.name != present.name {
@@ -108,12 +114,15 @@ pub(super) async fn revise(
         let mut at = Context { tx, caller: *caller, now };
         references::follow_rename(&mut at, &api.shared.keys, &present.name, &channel).await?;
     }
+
     let before = types::Channel::from_stored(present);
     let mut changes = Diff::between(&before, &types::Channel::from_stored(channel.clone()));
     if changes.is_empty() {
-        // The answers before and after the change have the same `__redacted__`.
+        // Only a secret changed. The diff is empty because secrets appear as `__redacted__` on both
+        // sides.
         changes.add_secret_change("config");
     }
+
     let (id, name) = (channel.id.to_string(), channel.name.as_str());
     let act = Act { action: "changed", kind: "channel", id, name, changes: changes.clone() };
     audit::record(tx, caller, act).await?;
@@ -135,13 +144,15 @@ async fn apply(
         problems.extend(name_problem(&name));
         channel.name = name;
     }
+
     if let Some(config) = change.config {
-        // If the stored configuration cannot be decrypted, a new one can replace it.
+        // Ignore decryption errors, so that an unreadable configuration can still be replaced.
         let stored = whole_config(keys, &channel).ok();
         let config = ChannelConfig::read(channel.kind(), config)
             .and_then(|config| restore_channel(config, stored.as_ref()).map_err(|one| vec![one]));
         match config {
-            // Do not encrypt the same configuration again, because the bytes would differ.
+            // Don't re-encrypt an unchanged configuration, because the new ciphertext would look
+            // like a change.
             Ok(config) if stored.as_ref() == Some(&config) => {}
             Ok(config) => {
                 let key = (channel.organisation_id, channel.id);
@@ -151,6 +162,7 @@ async fn apply(
             Err(more) => problems.extend(more),
         }
     }
+
     if let Some(templates) = change.templates {
         problems.extend(templates.check());
         channel.templates = templates;
@@ -158,10 +170,12 @@ async fn apply(
     channel.remind_every = change.remind_every.unwrap_or(channel.remind_every);
     channel.time_zone = change.time_zone.unwrap_or(channel.time_zone);
     problems.extend(time_problems(channel.remind_every, channel.time_zone.as_deref()));
+
     let problems = joined(known, problems);
     if !problems.is_empty() {
         return Err(Problem::invalid(problems));
     }
+
     channel.is_default = change.default.unwrap_or(channel.is_default);
     match change.enabled {
         Some(true) => channel.disabled = None,

@@ -14,7 +14,7 @@ use hyperverge_protocol::problem::FieldProblem;
 use serde::{Deserialize, Serialize};
 use serde_json::Value;
 
-/// The settings of a channel, which does not need to exist.
+/// The channel settings to preview. The channel does not need to exist.
 #[derive(Deserialize, utoipa::ToSchema)]
 #[serde(deny_unknown_fields)]
 pub(super) struct Draft {
@@ -27,26 +27,27 @@ pub(super) struct Draft {
     templates: Templates,
 }
 
-/// Examples of the channel's notifications.
+/// Sample notifications for a channel.
 #[derive(Serialize, utoipa::ToSchema)]
 pub(super) struct ChannelPreview {
     items: Vec<PreviewView>,
 }
 
-/// A notification of an invented incident.
+/// A notification for a sample incident.
 #[derive(Serialize, utoipa::ToSchema)]
 pub(super) struct PreviewView {
-    /// `opened`, `widened` or `resolved`.
+    /// The incident event: `opened`, `widened` or `resolved`.
     #[schema(value_type = String, example = "opened")]
     event: NoticeKind,
     title: String,
     text: String,
-    /// The JSON that the receiver would get. Null for a mail.
+    /// The JSON payload that would be sent to the receiver. Null for email.
     #[schema(value_type = Option<Object>)]
     body: Option<Value>,
 }
 
-/// Shows a channel's notifications when an incident begins, gets worse and ends. Sends nothing.
+/// Previews the notifications that a channel would send when an incident opens, gets worse and
+/// resolves. Nothing is sent.
 #[utoipa::path(post, path = "/channels/preview", tag = "notification", operation_id = "preview_channel",
     request_body = Draft, responses((status = 200, body = ChannelPreview)))]
 pub(super) async fn preview(
@@ -60,11 +61,14 @@ pub(super) async fn preview(
         Ok(kind) => ChannelConfig::read(kind, config),
         Err(rule) => Err(vec![FieldProblem::new("kind", rule.to_string())]),
     };
+
     let mut problems = templates.check();
     let config = config.map_err(|more| problems.extend(more)).ok();
-    let Some(config) = config.filter(|_| problems.is_empty()) else {
-        return Err(Problem::invalid(problems));
+    let config = match config {
+        Some(config) if problems.is_empty() => config,
+        _ => return Err(Problem::invalid(problems)),
     };
+
     let items = previews(
         &with_stand_ins(&config),
         &templates,

@@ -1,6 +1,8 @@
-//! What names a channel: monitors, routes and objectives. They follow its rename, and prevent its deletion.
+//! Handles monitors, routes and SLOs that reference a channel by name. These references are updated
+//! when the channel is renamed, and prevent it from being deleted.
 //!
-//! Alerts, waiting notifications and dead letters have the channel's id, so a rename does not concern them.
+//! Alerts, pending notifications and dead letters store the channel ID, so renames don't affect
+//! them.
 
 use crate::Problem;
 use crate::resource::{self, Context};
@@ -19,10 +21,10 @@ use hyperverge_control_store::{StoreError, Tx, monitors, objectives, references}
 
 const NOTIFY: NameList = (|names| Field::Notify(names), |spec| &mut spec.notify);
 
-/// How many names a refusal lists.
+/// Maximum number of resource names listed in an error message.
 const SHOWN: usize = 5;
 
-/// The ids and names of all that names one channel.
+/// The IDs and names of all resources that reference a channel.
 struct References {
     monitors: Vec<(MonitorId, String)>,
     routes: Vec<(RouteId, String)>,
@@ -43,7 +45,8 @@ impl References {
     }
 }
 
-/// Returns an error if anything names the channel, because that would notify nobody.
+/// Returns an error if any resource references the channel, because a dangling reference would
+/// notify nobody.
 pub(super) async fn require_none(tx: &mut Tx, channel: &Channel) -> Result<(), Problem> {
     let References { monitors, routes, objectives } =
         References::to(tx, channel.organisation_id, &channel.name).await?;
@@ -65,8 +68,10 @@ fn shown_names<I>(references: Vec<(I, String)>) -> Vec<String> {
     references.into_iter().take(SHOWN).map(|(_, name)| name).collect()
 }
 
-/// Locks the channel that is to have this name. For a rename, it first locks what names the channel,
-/// because an edit of those locks in this order too.
+/// Locks a channel for an update that may rename it to `name`.
+///
+/// For a rename, the resources that reference the channel are locked first, matching the lock order
+/// used when editing those resources.
 pub(super) async fn lock(
     tx: &mut Tx,
     organisation: OrganisationId,
@@ -88,8 +93,9 @@ pub(super) async fn lock(
     super::locked(tx, organisation, id).await
 }
 
-/// Puts the new name of a locked channel wherever `from` stands. Each changed resource gets a
-/// revision and an entry in the audit log, and keeps its source.
+/// Replaces all references to the name `from` with the new name of `channel`, which must be locked.
+///
+/// Each updated resource gets a new revision and an audit log entry. Its source is unchanged.
 pub(super) async fn follow_rename(
     at: &mut Context<'_>,
     keys: &Keys,
@@ -99,6 +105,7 @@ pub(super) async fn follow_rename(
     let (organisation, to) = (channel.organisation_id, channel.name.as_str());
     let found = References::to(at.tx, organisation, from).await?;
     rename_entry(at, keys, &found.monitors, NOTIFY, (from, to)).await?;
+
     for (id, _) in found.routes {
         let Some(before) = ROUTES.lock(at.tx, organisation, id).await? else { continue };
         let mut row = before.clone();
@@ -108,6 +115,7 @@ pub(super) async fn follow_rename(
         }
         resource::save::<types::Route>(at, before, row).await?;
     }
+
     for (id, _) in found.objectives {
         let Some(before) = ObjectiveSpec::TABLE.lock(at.tx, organisation, id).await? else {
             continue;
@@ -116,6 +124,7 @@ pub(super) async fn follow_rename(
         rename_in(&mut row.spec.notify, from, to);
         resource::save::<types::Objective>(at, before, row).await?;
     }
+
     let subject = (SubjectKind::Channel, channel.id);
     Ok(references::rename_subject(at.tx, organisation, subject, to).await?)
 }

@@ -16,19 +16,19 @@ use hyperverge_protocol::duration::Span;
 use hyperverge_protocol::problem::FieldProblem;
 use serde::Deserialize;
 
-/// How to replace the secret.
+/// Options for rotating a signing secret.
 #[derive(Debug, Deserialize, utoipa::IntoParams)]
 #[serde(deny_unknown_fields)]
 #[into_params(parameter_in = Query)]
 pub(super) struct Rotation {
-    /// How long to sign with the old secret too, so that you can change your receiver. At most 30
-    /// days.
+    /// How long to keep signing with the old secret as well, giving you time to update your
+    /// receiver. At most 30 days.
     #[param(value_type = Option<String>, example = "24h")]
     keep_old: Option<Span>,
 }
 
-/// Replaces the signing secret of a webhook. Without `keep_old`, the old secret stops working at
-/// once. Notifications that the receiver refuses until it knows the new one are sent again.
+/// Rotates a webhook's signing secret. Unless `keep_old` is set, the old secret is revoked
+/// immediately. Notifications that the receiver rejects before it has the new secret are retried.
 #[utoipa::path(post, path = "/channels/{id}/rotate-secret", tag = "notification", operation_id = "rotate_channel_secret",
     params(("id" = Uuid, Path, description = "The channel"), Rotation),
     responses((status = 200, body = types::NewSecret)))]
@@ -43,12 +43,14 @@ pub(super) async fn rotate_secret(
         let problem = FieldProblem::new("keep_old", "must be at most 30 days");
         return Err(Problem::invalid(vec![problem]));
     }
+
     let organisation = caller.organisation;
     let mut tx = api.shared.store.begin().await?;
     let mut channel = locked(&mut tx, organisation, id).await?;
     if !channel.kind().info().is_signed {
         return Err(Problem::conflict("only a webhook has a signing secret"));
     }
+
     let now = tx.now().await?;
     let until = keep_ms.filter(|ms| *ms > TimeDelta::ZERO).map(|ms| now.saturating_add(ms));
     let secret = renew_keys(
@@ -58,6 +60,7 @@ pub(super) async fn rotate_secret(
         &mut hyperverge_control_base::clock::rng(),
     )
     .map_err(Problem::internal)?;
+
     let was = channel.revision;
     channel.revision += 1;
     channels::update(&mut tx, &channel, was).await?;

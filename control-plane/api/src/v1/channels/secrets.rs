@@ -1,4 +1,4 @@
-//! Encrypts a channel's configuration with the values of its named secrets.
+//! Resolves the named secrets in a channel's configuration and encrypts the result.
 
 use crate::Problem;
 use crate::v1::secrets::{Used, used};
@@ -9,7 +9,8 @@ use hyperverge_control_store::Tx;
 use hyperverge_control_store::channel_secrets::conceal_filled;
 use hyperverge_control_store::named_secrets::uses;
 
-/// Checks and notes the secrets that `config` uses. Returns it without secrets, and encrypted.
+/// Validates and records the secrets that `config` references. Returns the redacted configuration
+/// and the encrypted full configuration.
 pub(super) async fn seal(
     tx: &mut Tx,
     keys: &Keys,

@@ -10,8 +10,8 @@ use hyperverge_control_core::ids::ChannelId;
 use hyperverge_control_services::notify::{self, TestError};
 use hyperverge_control_store::channels;
 
-/// Sends a test message, and returns the result within 20 seconds. This also works for a disabled
-/// channel.
+/// Sends a test notification and returns the result within 20 seconds. Disabled channels can also
+/// be tested.
 #[utoipa::path(post, path = "/channels/{id}/test", tag = "notification", operation_id = "test_channel",
     params(("id" = Uuid, Path, description = "The channel")),
     responses((status = 200, body = types::ChannelTest)))]
@@ -25,10 +25,12 @@ pub(super) async fn test(
         .await?
         .ok_or_else(|| Problem::not_found("channel"))?;
     drop(tx);
+
     let tested = notify::send_test(&api.shared, &channel).await.map_err(|error| match error {
         TestError::Busy => Problem::unavailable("too many tests are running; try again"),
         TestError::Configuration(error) => Problem::internal(error),
     })?;
+
     let results: Vec<_> = tested
         .into_iter()
         .map(|one| types::ChannelTestResult {

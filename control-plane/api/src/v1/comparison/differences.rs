@@ -21,27 +21,28 @@ use std::ops::Range;
 use std::sync::Arc;
 use tokio::sync::Mutex;
 
-/// The page and the filters.
+/// Pagination and filter parameters.
 #[derive(Debug, Deserialize, utoipa::IntoParams)]
 #[serde(deny_unknown_fields)]
 #[into_params(parameter_in = Query)]
 pub(super) struct DifferencesQuery {
-    /// The number of items on a page, 1 to 200.
+    /// Maximum number of items per page, from 1 to 200.
     #[param(default = 50, minimum = 1, maximum = 200)]
     limit: Option<i64>,
-    /// The `next_cursor` of the previous page. Leave it out to get the first page.
+    /// The `next_cursor` from the previous page. Omit to get the first page.
     cursor: Option<String>,
-    /// Only what differs in this region, or is slow there and in all others.
+    /// Only include differences in this region, and slowdowns that affect it along with all other
+    /// regions.
     region: Option<String>,
-    /// Only this monitor, by name or id.
+    /// Filter by monitor name or ID.
     monitor: Option<String>,
-    /// Only monitors with these labels, such as `team:payments`, separated by commas.
+    /// Filter by a comma-separated list of monitor labels, such as `team:payments`.
     #[param(example = "team:payments")]
     label: Option<String>,
 }
 
-/// Lists what differs between regions now: failures, unusual latency, and old certificates, in this
-/// order. Monitors with the same region and cause are one item.
+/// Lists current differences between regions: failures first, then latency anomalies, then outdated
+/// certificates. Monitors with the same region and cause are grouped into one item.
 #[utoipa::path(get, path = "/region-differences", tag = "fleet", operation_id = "list_region_differences",
     params(DifferencesQuery), responses((status = 200, body = Page<types::RegionDifference>)))]
 pub(super) async fn list(
@@ -52,10 +53,12 @@ pub(super) async fn list(
     let page = PageQuery { limit: query.limit, cursor: query.cursor };
     let (skipped, rows) = (page.after_number()?, page.rows()? as usize);
     let wanted = query.label.as_deref().map(labels).transpose()?.unwrap_or_default();
+
     let mut tx = api.shared.store.read().await?;
     let region = named::region(&mut tx, caller.organisation, query.region.as_deref()).await?;
     let only = named::monitor(&mut tx, caller.organisation, query.monitor.as_deref()).await?;
     drop(tx);
+
     let is_asked = |id: RegionId| region.as_ref().is_none_or(|region| region.id == id);
     let monitors = api.differences.read(&api.shared.store, caller.organisation).await?;
     let mut found = differences(monitors.iter().filter(|it| {
@@ -64,6 +67,7 @@ pub(super) async fn list(
             && it.regions.iter().any(|region| is_asked(region.id))
     }));
     found.retain(|it| it.typical.region.is_none_or(|region| is_asked(region.id)));
+
     let numbered = (1..).zip(found).filter(|(number, _)| *number > skipped).take(rows).collect();
     Ok(Paged::new(numbered, &page, |(number, _)| number.to_string())?.map(|(_, it)| view(it)))
 }
@@ -91,8 +95,10 @@ fn view(difference: Difference<'_>) -> types::RegionDifference {
     }
 }
 
-/// Every open console asks for the differences. If many monitors differ, the consoles of an
-/// organisation share one reading, which then uses at most a tenth of a core.
+/// Per-organisation cache of the monitors whose results differ between regions.
+///
+/// Every open console polls for differences. When many monitors differ, sharing the result limits
+/// the cost to 10% of a CPU core.
 #[derive(Debug, Default)]
 pub(crate) struct DifferenceCache(Mutex<BTreeMap<OrganisationId, Arc<Mutex<Reading>>>>);
 

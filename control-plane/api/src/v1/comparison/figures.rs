@@ -1,4 +1,4 @@
-//! Reads the figures of monitors in each region.
+//! Loads per-region statistics for monitors.
 
 use crate::Timestamp as ApiTimestamp;
 use crate::limits::LISTED_SLOWDOWNS;
@@ -18,10 +18,10 @@ use prost::Message;
 use std::collections::BTreeMap;
 use std::ops::Range;
 
-/// What is stored of a monitor in a region.
+/// The stored data for one monitor in one region.
 #[derive(Default)]
 struct Cell<'a> {
-    /// `None` if the region does not check the monitor any more.
+    /// `None` if the region no longer checks the monitor.
     state: Option<RegionState>,
     totals: ChartPoint,
     band: Option<&'a Band>,
@@ -40,6 +40,7 @@ pub(super) async fn read(
     let bands = bands::of_monitors(tx, organisation, ids.clone()).await?;
     let newest = results::current(tx, organisation, ids.clone()).await?;
     let slowdowns = slowdowns::overlapping(tx, organisation, ids, range, LISTED_SLOWDOWNS).await?;
+
     let mut items = Vec::new();
     for monitor in monitors {
         let monitor_id = monitor.monitor_id;
@@ -48,6 +49,7 @@ pub(super) async fn read(
             let seen = view(seat, Thresholds::of(&monitor.spec).stale_after_ms, now);
             cells.entry(seen.region).or_default().state = Some(seen.state);
         }
+
         for series in series::of_monitor(tx, organisation, monitor_id, None).await? {
             let place = (monitor_id, series.region_id);
             let cell = cells.entry(series.region.clone()).or_default();
@@ -56,6 +58,7 @@ pub(super) async fn read(
             cell.slowdowns = slowdowns.get(&place).map_or(&[], Vec::as_slice);
             cell.newest = newest.get(&place);
         }
+
         cells.retain(|_, cell| cell.state.is_some() || cell.totals.checks > 0);
         let regions = cells.into_iter().map(|(region, cell)| figures(region, cell)).collect();
         items.push(types::MonitorComparison {
@@ -78,12 +81,13 @@ fn figures(region: String, cell: Cell<'_>) -> types::RegionFigures {
         .reduce(f64::max)
         .or(change)
         .filter(|_| checks > failed);
+
     types::RegionFigures {
         region,
         state: state.unwrap_or(RegionState::Unknown).into(),
         checks,
         failed,
-        // Rounded down, so that a failure never reads as 100 %.
+        // Round down, so that availability is never shown as 100% when a check has failed.
         availability: ((checks - failed) * 1_000_000).checked_div(checks).map(|it| it as f64 / 1e6),
         p50: totals.p50.map(millis),
         p95: totals.p95.map(millis),

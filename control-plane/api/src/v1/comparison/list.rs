@@ -19,37 +19,41 @@ use hyperverge_protocol::monitor::Kind;
 use serde::Deserialize;
 
 const DAY_MS: TimeDelta = TimeDelta::from_days(1);
-/// The rank of monitors without an incident or a slowdown.
+/// Sort rank of monitors with no incident or slowdown, which are listed last.
 const LAST_RANK: u8 = 2;
 
-/// The range, the page and the filters. A monitor must match all filters.
+/// Time range, pagination and filter parameters. A monitor must match all filters.
 #[derive(Debug, Deserialize, utoipa::IntoParams)]
 #[serde(deny_unknown_fields)]
 #[into_params(parameter_in = Query)]
 pub(super) struct ComparisonQuery {
-    /// The start. The default is a day before `to`.
+    /// Start of the time range. Defaults to one day before `to`.
     from: Option<ApiTimestamp>,
-    /// The end. The default is now.
+    /// End of the time range. Defaults to the current time.
     to: Option<ApiTimestamp>,
-    /// The most monitors on a page, 1 to 200. With many regions, a page has fewer.
+    /// Maximum number of monitors per page, from 1 to 200. Pages may be smaller if the monitors
+    /// have many regions.
     #[param(default = 50, minimum = 1, maximum = 200)]
     limit: Option<i64>,
-    /// The `next_cursor` of the previous page. Leave it out to get the first page.
+    /// The `next_cursor` from the previous page. Omit to get the first page.
     cursor: Option<String>,
-    /// Only this monitor, by name or id.
+    /// Filter by monitor name or ID.
     monitor: Option<String>,
-    /// Part of the name, the target or the value of a label. Upper and lower case are equal.
+    /// Case-insensitive substring to search for in the name, target and label values.
     text: Option<String>,
-    /// Labels such as `team:payments`, or `team` for any value, separated by commas.
+    /// Filter by a comma-separated list of labels. Use `team:payments` to match a value, or `team`
+    /// to match any value.
     #[param(example = "team:payments")]
     label: Option<String>,
-    /// Only monitors that this region checks. They still have all their regions.
+    /// Only include monitors checked from this region. The response still covers all of their
+    /// regions.
     region: Option<String>,
 }
 
-/// Compares the regions of monitors over a range. Durations are exact to 2 %. Monitors with an open
-/// incident or slowdown come first, then those that had one in the range, then the others, each by
-/// name. Jobs have no regions, and are left out.
+/// Compares each monitor's regions over a time range. Response times are accurate to 2%. Monitors
+/// with an ongoing incident or slowdown come first, followed by monitors that had one during the
+/// range, then the rest. Each group is sorted by name. Heartbeat monitors are excluded because they
+/// have no regions.
 #[utoipa::path(get, path = "/region-comparison", tag = "fleet", operation_id = "compare_regions",
     params(ComparisonQuery), responses((status = 200, body = Page<types::MonitorComparison>)))]
 pub(super) async fn compare(
@@ -62,13 +66,15 @@ pub(super) async fn compare(
     let limit = page.limit()? as usize;
     let mut tx = api.shared.store.read().await?;
     let now = tx.now().await?;
-    // All pages use the time of the first one, so that no monitor changes its place.
+
+    // Reuse the first page's timestamp on later pages, to keep the sort order stable.
     let (at, after) = page.after()?.map_or(Ok((now, String::new())), |key| position(&key, now))?;
     let to = query.to.map_or(at, |to| Timestamp::from(to).min(at));
     let range = query.from.map_or(to - DAY_MS, Timestamp::from).max(Timestamp::UNIX_EPOCH)..to;
     if range.is_empty() {
         return Err(Problem::field("from", "must be before `to`, and before now"));
     }
+
     let found = query.find(&mut tx, organisation).await?;
     let ranks = match found.len() > 1 || !after.is_empty() {
         true => compared::ranks(&mut tx, organisation, &range, at).await?,
@@ -88,6 +94,7 @@ pub(super) async fn compare(
         series += monitor.map_or(0, |it| it.seats.len());
         taken += 1;
     }
+
     let next = (taken < left.len()).then(|| format!("{at} {}", left[taken - 1].0));
     Ok(Paged::continued(figures::read(&mut tx, organisation, &shown, &range, now).await?, next))
 }
@@ -104,7 +111,7 @@ fn position(key: &str, now: Timestamp) -> Result<(Timestamp, String), Problem> {
 }
 
 impl ComparisonQuery {
-    /// The ids and names of all monitors that match.
+    /// Returns the IDs and names of all monitors that match the filters.
     async fn find(
         self,
         tx: &mut Tx,
@@ -116,11 +123,15 @@ impl ComparisonQuery {
             region: named::region(tx, organisation, self.region.as_deref()).await?,
             ..Filter::default()
         };
+
         let only = named::monitor(tx, organisation, self.monitor.as_deref()).await?;
-        if let Some(id) = only.filter(|_| filter.is_empty()) {
+        if let Some(id) = only
+            && filter.is_empty()
+        {
             let monitor = monitors::get(tx, organisation, id).await?;
             return Ok(monitor.map(|it| (id, it.spec.name)).into_iter().collect());
         }
+
         let mut found = monitors_found::names(tx, organisation, &filter, "", usize::MAX).await?;
         found.retain(|(id, _)| only.is_none_or(|only| only == *id));
         Ok(found)

@@ -1,4 +1,4 @@
-//! Compares regions: figures over a range, and what differs now.
+//! Endpoints for comparing regions, covering both historical statistics and current differences.
 
 mod differences;
 mod figures;

@@ -1,4 +1,5 @@
-//! Corrections, with which editors exclude a time from uptime, or add an outage.
+//! Endpoints for uptime corrections, which let editors exclude a period from uptime or record an
+//! outage manually.
 
 mod view;
 
@@ -19,7 +20,8 @@ pub(super) fn router() -> OpenApiRouter<Api> {
     OpenApiRouter::default().routes(routes!(list, create)).routes(routes!(get, delete))
 }
 
-/// Lists corrections, the newest first. `GET /history` has those of one monitor.
+/// Lists uptime corrections, newest first. Use `GET /history` to get the corrections for a single
+/// monitor.
 #[utoipa::path(get, path = "/corrections", tag = "reports", operation_id = "list_corrections",
     params(PageQuery), responses((status = 200, body = Page<Correction>)))]
 async fn list(
@@ -30,7 +32,8 @@ async fn list(
     resource::list(&api, caller, &query, |_| Vec::new()).await
 }
 
-/// Corrects uptime. History, status pages and reports show the reason, and keep the measured figure.
+/// Creates an uptime correction. History, status pages and reports show the reason for the
+/// correction, and retain the measured uptime.
 #[utoipa::path(post, path = "/corrections", tag = "reports", operation_id = "create_correction",
     params(("Idempotency-Key" = Option<String>, Header, description = "The same key and body get the same answer for a day")),
     request_body = NewCorrection, responses((status = 201, body = Correction)))]
@@ -54,7 +57,7 @@ async fn get(
     resource::get::<Correction>(&api, caller, id).await
 }
 
-/// Deletes a correction. Its time counts as it was measured again.
+/// Deletes a correction, restoring the measured uptime for its period.
 #[utoipa::path(delete, path = "/corrections/{id}", tag = "reports", operation_id = "delete_correction",
     params(("id" = Uuid, Path, description = "The correction")), responses((status = 204)))]
 async fn delete(

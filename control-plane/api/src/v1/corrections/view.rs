@@ -1,4 +1,4 @@
-//! The rules of a correction, and its answer.
+//! Validation and API representation of uptime corrections.
 
 use crate::limits::{self, CORRECTION_REASON_CHARS, UPTIME_DAYS};
 use crate::precondition::etag;
@@ -17,7 +17,8 @@ use hyperverge_protocol::problem::FieldProblem;
 use std::convert::Infallible;
 
 const DAY_MS: TimeDelta = TimeDelta::from_days(1);
-/// A client's clock may be this far ahead, ms. An end within that time means now.
+/// Maximum amount by which a client's clock may run ahead. End times up to this far in the future
+/// are clamped to the current time.
 const CLOCK_AHEAD_MS: TimeDelta = TimeDelta::from_mins(1);
 
 impl View for Correction {
@@ -39,13 +40,15 @@ impl View for Correction {
         };
         let known = pasts::known(at.tx, at.caller.organisation, time.start).await?;
         let members = Selection { monitors: &monitors, labels: &labels }.members(&known, &time);
-        // A monitor that was created later had no label then. Its name selects it, unless a deleted
-        // monitor of that time has the name.
+
+        // A monitor created after the period had no labels during it, so it can only be selected by
+        // name. A deleted monitor that had the same name during the period takes precedence.
         let (existing, mut later): (Vec<_>, Vec<_>) =
             members.into_iter().partition(|it| it.monitor.existed_before(time.end));
         later.retain(|it| {
             labels.is_empty() && existing.iter().all(|old| old.monitor.name() != it.monitor.name())
         });
+
         let ids = Vec::from_iter(existing.iter().chain(&later).map(|it| it.monitor.id));
         let correction =
             ManualCorrection { id: hyperverge_control_base::clock::new_id(), kind, time, reason };
@@ -67,6 +70,7 @@ impl View for Correction {
         let mut problems =
             Selection { monitors: &row.monitors, labels: &row.labels }.check_required();
         problems.extend(unknown_monitors(at.tx, at.caller.organisation, &row.monitors).await?);
+
         if time.start < at.now - UPTIME_DAYS * DAY_MS {
             problems.push(FieldProblem::new(
                 "starts_at",
@@ -79,6 +83,7 @@ impl View for Correction {
         } else if time.is_empty() {
             problems.push(FieldProblem::new("ends_at", "must be after starts_at"));
         }
+
         if problems.is_empty() && row.monitor_count == 0 {
             let field = if row.labels.is_empty() { "monitors" } else { "labels" };
             problems.push(FieldProblem::new(field, "must match a monitor of that time"));

@@ -1,4 +1,4 @@
-//! `DELETE /dead-letters/{id}`: the same as `discard`.
+//! `DELETE /dead-letters/{id}`: an alias for `POST /dead-letters/{id}/discard`.
 
 use crate::caller::Editor;
 use crate::input::Id;

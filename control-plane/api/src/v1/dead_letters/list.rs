@@ -12,7 +12,7 @@ use hyperverge_control_store::channels::Channel;
 use hyperverge_control_store::deliveries;
 use std::collections::BTreeMap;
 
-/// Lists notifications that could not be delivered, the oldest first.
+/// Lists notifications that could not be delivered, oldest first.
 #[utoipa::path(get, path = "/dead-letters", tag = "notification", operation_id = "list_dead_letters",
     params(PageQuery), responses((status = 200, body = Page<types::DeadLetter>)))]
 pub(super) async fn list(
@@ -23,6 +23,7 @@ pub(super) async fn list(
     let mut tx = api.shared.store.read().await?;
     let after = query.after_id()?;
     let rows = deliveries::dead_letters(&mut tx, caller.organisation, after, query.rows()?).await?;
+
     let mut channels: BTreeMap<ChannelId, Channel> = BTreeMap::new();
     for row in &rows {
         if !channels.contains_key(&row.channel_id)
@@ -31,6 +32,7 @@ pub(super) async fn list(
             channels.insert(channel.id, channel);
         }
     }
+
     let page = Paged::new(rows, &query, |delivery| delivery.id.to_string())?.0;
     let items = page.items.into_iter().filter_map(|delivery| {
         let channel = channels.get(&delivery.channel_id)?;

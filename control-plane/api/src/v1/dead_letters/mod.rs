@@ -1,4 +1,5 @@
-//! Dead letters: notifications that could not be delivered. People resend or discard them.
+//! Endpoints for listing, resending and discarding dead letters (notifications that could not be
+//! delivered).
 
 mod delete;
 mod discard;
@@ -45,7 +46,8 @@ fn view(delivery: Delivery, channel: &Channel) -> types::DeadLetter {
     }
 }
 
-/// The channel of a dead letter. Deleting a channel discards its dead letters.
+/// Loads a dead letter's channel. A deleted channel has no dead letters, because they are discarded
+/// with it.
 async fn channel_of(tx: &mut Tx, delivery: &Delivery) -> Result<Option<Channel>, StoreError> {
     channels::get(tx, delivery.organisation_id, delivery.channel_id).await
 }
@@ -54,7 +56,7 @@ fn not_found() -> Problem {
     Problem::not_found("dead letter")
 }
 
-/// Discards a dead letter.
+/// Discards a dead letter and records the action in the audit log.
 async fn end(api: &Api, caller: Caller, id: DeliveryId) -> Result<(), Problem> {
     let mut tx = api.shared.store.begin().await?;
     let now = tx.now().await?;

@@ -10,8 +10,8 @@ use hyperverge_api_types as types;
 use hyperverge_control_core::ids::DeliveryId;
 use hyperverge_control_store::{audit, deliveries};
 
-/// Resends a dead letter. It keeps its id, gets all attempts again, and says how late it is and how
-/// the incident stands now.
+/// Resends a dead letter with the same ID and a fresh retry budget. The notification states how
+/// late it is and the current status of the incident.
 #[utoipa::path(post, path = "/dead-letters/{id}/replay", tag = "notification", operation_id = "replay_dead_letter",
     params(("id" = Uuid, Path, description = "The dead letter")),
     responses((status = 200, body = types::DeadLetter), (status = 409, description = "The channel is disabled")))]
@@ -28,10 +28,12 @@ pub(super) async fn replay(
         let detail = format!("the channel {} is disabled ({why}); enable it first", channel.name);
         return Err(Problem::conflict(detail));
     }
+
     let now = tx.now().await?;
     if !deliveries::replay(&mut tx, organisation, id, now).await? {
         return Err(not_found());
     }
+
     let replayed = deliveries::get(&mut tx, organisation, id).await?.ok_or_else(not_found)?;
     audit::note(&mut tx, &caller, "resent", ("dead-letter", id, &channel.name)).await?;
     tx.commit().await?;

@@ -11,7 +11,7 @@ use hyperverge_control_store::audit::{self, Act, Diff, Field};
 use hyperverge_control_store::{channels, deliveries};
 use hyperverge_protocol::problem::FieldProblem;
 
-/// Resends many dead letters.
+/// Resends dead letters in bulk.
 #[utoipa::path(post, path = "/dead-letters/replay", tag = "notification", operation_id = "replay_dead_letters",
     request_body = types::ResendRequest, responses((status = 200, body = types::ResendResult)))]
 pub(super) async fn replay_all(
@@ -31,6 +31,7 @@ pub(super) async fn replay_all(
             Some(found.ok_or_else(unknown)?.id)
         }
     };
+
     let dead_at = from.map_or(Timestamp::UNIX_EPOCH, Timestamp::from)
         ..to.map_or(Timestamp::MAX, Timestamp::from);
     let replayed = deliveries::replay_all(&mut tx, organisation, channel, dead_at, now).await?;
@@ -38,6 +39,7 @@ pub(super) async fn replay_all(
     let disabled = known
         .filter(|one| one.disabled.is_some() && channel.is_none_or(|channel| channel == one.id));
     let disabled_channels = disabled.map(|channel| channel.name).collect();
+
     let changes = Diff::added(&Field::Replayed(replayed));
     let (kind, name) = ("dead-letter", name.as_deref().unwrap_or_default());
     let act = Act { action: "resent", kind, id: String::new(), name, changes };

@@ -21,7 +21,7 @@ use hyperverge_protocol::names::{NAME_RULE, is_slug};
 use hyperverge_protocol::problem::FieldProblem;
 use std::time::Duration;
 
-/// Creates a token that enrols one agent, or as many as `uses` says.
+/// Creates an enrolment token. The token enrols a single agent unless `uses` specifies more.
 #[utoipa::path(post, path = "/enrollment-tokens", tag = "fleet", operation_id = "create_enrollment_token",
     params(("Idempotency-Key" = Option<String>, Header, description = "The same key and body get the same answer for a day")),
     request_body = types::NewEnrollmentToken, responses((status = 201, body = types::CreatedEnrollmentToken)))]
@@ -35,17 +35,20 @@ pub(super) async fn create(
     let life = wanted.value.expires_in.map_or(limits::ENROLLMENT_TOKEN_DEFAULT, |span| span.0);
     let broken = judge(&wanted.value, life);
     let wanted = wanted.judge(broken).map_err(Problem::invalid)?;
+
     let settings = api.shared.settings();
     let installer = Installer::of(&api).await;
     let mut create = match Create::begin(&api, caller, request, &body.0).await? {
         Begun::Fresh(create) => create,
         Begun::Replayed(response) => return Ok(response),
     };
+
     let (tx, now) = (&mut create.tx, create.now);
     Grantor::lock(tx, &caller).await?;
     if tokens::count_open(tx, caller.organisation, now).await? >= limits::OPEN_ENROLLMENT_TOKENS {
         return Err(Problem::conflict("there are 1000 unused tokens; delete some first"));
     }
+
     let region = region(tx, caller.organisation, &wanted, now).await?;
     let terms = TokenTerms {
         organisation: caller.organisation,
@@ -57,6 +60,7 @@ pub(super) async fn create(
         addresses: settings.advertised(),
         url: Some(settings.server.public_url.clone()),
     };
+
     let mut made = issue(tx, &api.shared.keys, terms, now).await?;
     (made.install_line, made.install_note) = (installer.line(&made.token), installer.note());
     create.finish(&api, &made).await
@@ -94,6 +98,7 @@ async fn region(
         }
         return Ok(region);
     }
+
     if regions::count(tx, organisation).await? >= limits::REGIONS_PER_ORGANISATION {
         return Err(Problem::conflict("an organisation may have at most 256 regions"));
     }

@@ -8,7 +8,7 @@ use http::StatusCode;
 use hyperverge_control_core::ids::EnrollmentTokenId;
 use hyperverge_control_store::{audit, tokens};
 
-/// Deletes an enrolment token. An agent that has used it stays enrolled.
+/// Deletes an enrolment token. Agents that have already used it remain enrolled.
 #[utoipa::path(delete, path = "/enrollment-tokens/{id}", tag = "fleet", operation_id = "delete_enrollment_token",
     params(("id" = Uuid, Path, description = "The token")), responses((status = 204)))]
 pub(super) async fn delete(

@@ -1,4 +1,4 @@
-//! Draws and stores an enrolment token.
+//! Generates and stores enrolment tokens.
 
 use crate::Timestamp as ApiTimestamp;
 use hyperverge_api_types::CreatedEnrollmentToken;
@@ -13,7 +13,8 @@ use hyperverge_protocol::token::{EnrollmentToken, SECRET_BYTES, secret_hash};
 use rand::RngExt;
 use std::time::Duration;
 
-/// What a new token allows, and where its agents find the control plane.
+/// Settings for a new enrolment token, including the addresses that agents use to reach the control
+/// plane.
 pub(crate) struct TokenTerms {
     pub(crate) organisation: OrganisationId,
     pub(crate) created_by: UserId,
@@ -38,6 +39,7 @@ pub(crate) async fn issue(
     let mut token =
         EnrollmentToken::new(terms.addresses, link_keys, assignment_key, region.clone(), &secret);
     token.url = terms.url;
+
     let life_ms = TimeDelta::from_std(terms.life);
     let made = CreatedEnrollmentToken {
         id: clock::new_id(),
@@ -50,6 +52,7 @@ pub(crate) async fn issue(
         install_line: None,
         install_note: None,
     };
+
     let stored = NewToken {
         id: EnrollmentTokenId::from_uuid(made.id),
         secret_hash: secret_hash(&secret).to_vec(),

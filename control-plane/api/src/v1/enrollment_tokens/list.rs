@@ -10,7 +10,7 @@ use hyperverge_api_types as types;
 use hyperverge_control_core::ids::EnrollmentTokenId;
 use hyperverge_control_store::tokens::{self, EnrollmentToken};
 
-/// Lists enrolment tokens, the newest first.
+/// Lists enrolment tokens, newest first.
 #[utoipa::path(get, path = "/enrollment-tokens", tag = "fleet", operation_id = "list_enrollment_tokens",
     params(PageQuery), responses((status = 200, body = Page<types::EnrollmentToken>)))]
 pub(super) async fn list(

@@ -1,4 +1,4 @@
-//! Enrolment tokens, with which new agents register.
+//! Endpoints for managing the enrolment tokens that new agents use to register.
 
 mod create;
 mod delete;

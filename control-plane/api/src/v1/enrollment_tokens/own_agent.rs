@@ -1,4 +1,4 @@
-//! The token for the agent of an installation on one host.
+//! Issues the enrolment token for the built-in agent of a single-host installation.
 
 use super::issue::{TokenTerms, issue};
 use crate::limits::OWN_AGENT_TOKEN;
@@ -8,21 +8,25 @@ use hyperverge_control_store::{StoreError, organisations, regions};
 
 const REGION: &str = "local";
 
-/// A token for the region `local` of the first organisation. `None` while nobody has registered.
+/// Issues a token for the first organisation's `local` region. Returns `None` if no user has
+/// registered yet.
 pub async fn own_agent_token(shared: &Shared) -> Result<Option<String>, StoreError> {
     let owner = organisations::first_owner(&mut shared.store.read().await?).await?;
     let Some((organisation, created_by)) = owner else { return Ok(None) };
+
     let mut tx = shared.store.begin().await?;
     let now = tx.now().await?;
     let region = regions::ensure(&mut tx, organisation, clock::new_id(), REGION, now).await?;
     let Some(region) = region else { return Ok(None) };
-    // Loopback also works where the public address does not lead back to this host.
+
+    // Connect over loopback, because the public address may not be reachable from this host.
     let listen = shared.settings().link.listen.clone();
     let address = match listen.rsplit_once(':') {
         Some(("0.0.0.0", port)) => format!("127.0.0.1:{port}"),
         Some(("[::]", port)) => format!("[::1]:{port}"),
         _ => listen.clone(),
     };
+
     let terms = TokenTerms {
         organisation,
         created_by,

@@ -1,4 +1,5 @@
-//! Confirmation checks (bursts): the answer of each region, or why there were none.
+//! API representations of confirmation checks, covering each region's result and the reasons for
+//! skipped checks.
 
 use crate::Timestamp as ApiTimestamp;
 use crate::from_stored::FromStored;

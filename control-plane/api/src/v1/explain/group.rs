@@ -1,5 +1,5 @@
-//! The group of an explained incident: its cause, and the incident whose notifications cover the
-//! group.
+//! Describes an incident's group, including the shared cause and the lead incident that notifies on
+//! the group's behalf.
 
 use crate::limits::GROUP_MEMBERS_IN_LIST;
 use crate::v1::groups::member;
@@ -13,7 +13,7 @@ use hyperverge_control_store::history::{self, Joined};
 use hyperverge_control_store::incidents::{self, Incident};
 use hyperverge_control_store::{Tx, alerts, groups};
 
-/// The group of the incident at the time `at`.
+/// Loads the group that `incident` belonged to at time `at`.
 pub(super) async fn group(
     tx: &mut Tx,
     organisation: OrganisationId,
@@ -37,11 +37,13 @@ pub(super) async fn group(
         }
         _ => return Ok(None),
     };
+
     let (id, lead) = (group.id, group.lead_incident_id);
     let size = groups::sizes(tx, organisation, vec![id]).await?.remove(&id).unwrap_or_default();
     let members = incidents::of_groups(tx, organisation, vec![id], GROUP_MEMBERS_IN_LIST).await?;
     let name = history::subject_name(tx, organisation, lead).await?.unwrap_or_default();
     let paged = group.paged && alerts::unaccepted(tx, organisation, vec![lead]).await?.is_empty();
+
     Ok(Some(types::ExplainedGroup {
         id: id.as_uuid(),
         summary: group.summary.clone(),
@@ -60,9 +62,10 @@ pub(super) async fn group(
     }))
 }
 
-/// Whether the incident was still in the group that it joined last. The database has only the
-/// present group. For an earlier time, a listed incident left when its own notification was
-/// decided.
+/// Returns `true` if, at time `at`, the incident was still in the group that it last joined.
+///
+/// Only current membership is stored. For earlier times, a suppressed member is considered to have
+/// left the group once its own notification was decided.
 fn stays(joined: &Joined, incident: &Incident, at: Timestamp) -> bool {
     let left = at == Timestamp::MAX || joined.suppressed && joined.moved_on;
     incident.group_id == Some(joined.group) || !left

@@ -28,19 +28,19 @@ use hyperverge_control_store::incidents::{self, Event, Incident};
 use hyperverge_control_store::{StoreError, Tx, deliveries};
 use std::collections::BTreeSet;
 
-/// How many of the newest decisions are shown, besides the first one.
+/// Maximum number of recent decisions returned, in addition to the incident's first decision.
 const EVENTS: i64 = 199;
-/// How many bursts are shown.
+/// Maximum number of confirmation rounds returned.
 const BURSTS: i64 = 20;
-/// The largest difference between the clocks of agents and control plane, in milliseconds.
+/// Maximum clock skew between agents and the control plane.
 const BURSTS_BEFORE_MS: TimeDelta = TimeDelta::from_secs(5);
-/// How many checks of each region are shown around the beginning, and around the end.
+/// Maximum number of checks returned per region for the start of the incident.
 const CHECKS_BEFORE: usize = 20;
-/// See [`CHECKS_BEFORE`].
+/// Maximum number of checks returned per region for the resolution of the incident.
 const CHECKS_END: usize = 5;
 
-/// Explains why an incident opened, who was notified, and why it resolved. Shows each decision with
-/// its reasons.
+/// Explains why an incident opened, who was notified and why it resolved, including the reasons for
+/// each decision.
 #[utoipa::path(get, path = "/incidents/{id}/explain", tag = "incidents", operation_id = "explain_incident",
     params(("id" = Uuid, Path, description = "The incident")),
     responses((status = 200, body = types::IncidentExplanation)))]
@@ -54,6 +54,7 @@ pub(super) async fn explain(
     let incident = incidents::get(&mut tx, organisation, id)
         .await?
         .ok_or_else(|| Problem::not_found("incident"))?;
+
     let events = events_of(&mut tx, organisation, id).await?;
     let intents = history::intents(&mut tx, organisation, id).await?;
     let over = incident.resolved_at;
@@ -63,12 +64,14 @@ pub(super) async fn explain(
     let group = group(&mut tx, organisation, &incident, Timestamp::MAX).await?;
     let checks = checks(&mut tx, organisation, &incident, &events).await?;
     let confirmation = confirmation_of(&mut tx, organisation, &incident).await?;
+
     let now = tx.now().await?;
     let deleted = over
         .filter(|_| told.is_empty())
         .and_then(|at| super::notifications::beyond_retention(&api, at, now));
     let shown = view(&mut tx, organisation, incident.clone()).await?;
     drop(tx);
+
     Ok(Json(types::IncidentExplanation {
         left_out: left_out(&incident, &events, &told, &confirmation),
         summary: deleted.unwrap_or_else(|| {
@@ -119,12 +122,12 @@ fn stored<'a>(event: &'a Event, incident: &'a Incident) -> Stored<'a> {
     }
 }
 
-/// The state of the regions that led to an event.
+/// Returns the evaluation of region states that triggered `event`.
 fn evaluation(event: &Event) -> Option<Evaluation> {
     asked(&event.evidence).map(|input| input.evaluation)
 }
 
-/// The channels of these notifications, without deleted ones.
+/// Loads the channels used by `deliveries`, skipping deleted channels.
 pub(super) async fn channels_of(
     tx: &mut Tx,
     organisation: OrganisationId,
@@ -138,13 +141,13 @@ pub(super) async fn channels_of(
     Ok(found)
 }
 
-/// The monitor that an incident is about.
+/// Returns the ID of the incident's monitor, or `None` if its subject is not a monitor.
 fn monitor_of(incident: &Incident) -> Option<MonitorId> {
     let is_monitor = incident.subject_kind == SubjectKind::Monitor;
-    incident.subject_id.parse().ok().filter(|_| is_monitor)
+    if is_monitor { incident.subject_id.parse().ok() } else { None }
 }
 
-/// The first decision, and the newest ones.
+/// Loads the incident's first event, followed by its most recent events.
 async fn events_of(
     tx: &mut Tx,
     organisation: OrganisationId,
@@ -161,7 +164,8 @@ async fn events_of(
     Ok(events)
 }
 
-/// The confirmation checks from the first failure to the end, and failures without them.
+/// Loads the confirmation checks that ran or were skipped between the incident's first failure and
+/// its resolution.
 async fn confirmation_of(
     tx: &mut Tx,
     organisation: OrganisationId,
@@ -173,7 +177,7 @@ async fn confirmation_of(
     confirmations::confirmation(tx, organisation, monitor_id, (from, until), BURSTS).await
 }
 
-/// Lists what is left out because there is too much of it.
+/// Describes the parts of the explanation that were truncated to stay within size limits.
 fn left_out(
     incident: &Incident,
     events: &[Event],
@@ -194,7 +198,8 @@ fn left_out(
     said
 }
 
-/// The checks of the failing regions around the beginning and the end, in order.
+/// Loads each failing region's checks from around the start and resolution of the incident, in
+/// chronological order.
 async fn checks(
     tx: &mut Tx,
     organisation_id: OrganisationId,
@@ -205,6 +210,7 @@ async fn checks(
     let revisions = history::revisions(tx, organisation_id, monitor_id, incident.opened_at).await?;
     let interval = revisions.last().map_or(0, |revision| revision.spec.interval.as_millis());
     let before = i64::try_from(interval).unwrap_or(i64::MAX).saturating_mul(3);
+
     let mut found = Vec::new();
     for region in hurting(events) {
         let first = events.iter().find(|event| says_hurt(event, &region));
@@ -219,6 +225,7 @@ async fn checks(
             let span = Span { until, ..span };
             of_region.extend(history::checks(tx, span, &region, CHECKS_END).await?);
         }
+
         of_region.sort_by_key(|check| (check.started_us, check.slot, check.burst_index));
         of_region.dedup();
         found.extend(of_region);
@@ -226,7 +233,7 @@ async fn checks(
     Ok(found)
 }
 
-/// The regions that were failing at any decision, by name.
+/// Returns the names of the regions that were down or degraded in any of `events`.
 fn hurting(events: &[Event]) -> BTreeSet<String> {
     let votes = events.iter().filter_map(evaluation);
     votes.flat_map(|vote| names(&vote).map(str::to_owned).collect::<Vec<_>>()).collect()
@@ -264,11 +271,14 @@ fn summary(
             }
         })
         .collect();
+
     let worst = events.iter().filter_map(evaluation).max_by_key(|vote| (vote.down, vote.degraded));
     let all: Vec<&StoredIntent> =
         intents.iter().filter(|intent| intent.kind != "resolved").collect();
     let outages: Vec<&StoredIntent> = all.iter().copied().filter(|intent| !intent.quiet).collect();
-    // Once people were notified, only a notification that the monitor is down can be missing.
+
+    // Once a notification has been sent, ignore pending low-priority ones. Only a pending outage
+    // notification is worth reporting.
     let waits = waiting(intents, incident.verdict, Timestamp::MAX)
         .filter(|intent| !intent.quiet || notices.is_empty());
     let settled =
@@ -284,6 +294,7 @@ fn summary(
         None if all.is_empty() => Some("it needed no notification".to_owned()),
         None => settled(&outages).or_else(|| settled(&all)),
     };
+
     incident_headline(&HeadlineInput {
         summary: &incident.summary,
         started_at: incident.started_at,

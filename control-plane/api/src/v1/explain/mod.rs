@@ -1,4 +1,5 @@
-//! Explains why people were notified: for an incident, and for a monitor at any time.
+//! Endpoints that explain notification decisions, either for an incident or for a monitor at a
+//! given time.
 
 mod confirmations;
 mod group;

@@ -1,5 +1,5 @@
-//! `GET /monitors/{id}/explain`: explains the state of a monitor at a time, and why people were
-//! notified or not.
+//! `GET /monitors/{id}/explain`: explains a monitor's state at a given time, and why notifications
+//! were or were not sent.
 
 use super::notifications::{Then, then};
 use super::views;
@@ -29,26 +29,26 @@ use hyperverge_control_store::{StoreError, Tx, confirmations, monitors, record, 
 use hyperverge_protocol::monitor::{Kind, MonitorSpec};
 use serde::Deserialize;
 
-/// How many checks of each region are shown.
+/// Maximum number of checks returned per region.
 const CHECKS: usize = 5;
-/// How many bursts are shown, and from how many milliseconds before the time.
+/// Maximum number of confirmation rounds returned.
 const BURSTS: i64 = 20;
-/// See [`BURSTS`].
+/// How far before the requested time to search for confirmation rounds.
 const BURSTS_MS: TimeDelta = TimeDelta::from_mins(10);
-/// How much data is read to rebuild the state.
+/// Limits on the history loaded to reconstruct the monitor's state.
 const DEPTH: Depth = Depth { results: EXPLAIN_RESULTS, ranges: EXPLAIN_MISSED, messages: true };
 
-/// Parameters of the explanation.
+/// Query parameters for explaining a monitor's state.
 #[derive(Debug, Deserialize, utoipa::IntoParams)]
 #[serde(deny_unknown_fields)]
 #[into_params(parameter_in = Query)]
 pub(super) struct MomentQuery {
-    /// The time to explain. The default is now.
+    /// The point in time to explain. Defaults to the current time.
     #[param(format = DateTime)]
     at: Option<String>,
 }
 
-/// Explains the state of a monitor at a time, and why people were notified or not.
+/// Explains a monitor's state at a given time, and why notifications were or were not sent.
 #[utoipa::path(get, path = "/monitors/{id}/explain", tag = "monitors", operation_id = "explain_monitor",
     params(("id" = Uuid, Path, description = "The monitor"), MomentQuery),
     responses((status = 200, body = types::MomentExplanation)))]
@@ -63,6 +63,7 @@ pub(super) async fn explain(
     if !monitors::existed(&mut tx, organisation_id, monitor_id).await? {
         return Err(Problem::not_found("monitor"));
     }
+
     let now = tx.now().await?;
     let at = moment(query.at.as_deref(), now)?;
     let (span, history, read) =
@@ -70,14 +71,16 @@ pub(super) async fn explain(
     let then = then(&mut tx, span).await?;
     let mut replay = Replay::new(&history, ReplayPolicy::AsThen);
     replay.go_through(at);
+
     let days = api.shared.settings().retention.results_days;
     let forgotten = now - at > TimeDelta::from_days(i64::from(days));
-    // No region checked a job.
+    // Heartbeat monitors have no regional checks to replay.
     let is_job = replay.spec().is_some_and(|spec| spec.kind == Kind::Heartbeat);
     let forgotten = forgotten || is_job;
     let rebuilt = replay.evaluation().filter(|_| !forgotten);
     let stored = then.decided.as_ref().map(|(_, evaluation)| evaluation);
     let evaluation = stored.or(rebuilt.as_ref());
+
     let checks = checks(&mut tx, span, replay.seats()).await?;
     let asked = (at.saturating_sub(BURSTS_MS), at);
     let confirmation =
@@ -89,12 +92,14 @@ pub(super) async fn explain(
     let hold = hold(&mut tx, organisation_id, &replay, evaluation, at).await?;
     let corrected = record::correction_at(&mut tx, organisation_id, monitor_id, at).await?;
     drop(tx);
+
     let deleted = super::notifications::beyond_retention(&api, at, now);
     let unknown = unknown(&read, (forgotten && !is_job).then_some(days));
     let rebuilt_from = match rebuilt {
         Some(_) if stored.is_none() => rebuilt_from(&history, &read, span),
         _ => Vec::new(),
     };
+
     Ok(Json(types::MomentExplanation {
         summary: deleted.unwrap_or_else(|| summary(&history, &replay, evaluation, &then, at)),
         at: ApiTimestamp::from(at),
@@ -149,7 +154,8 @@ async fn checks(
     Ok(found)
 }
 
-/// The silence or maintenance window that suppressed notifications of the monitor at `at`.
+/// Loads the silence or maintenance window that suppressed the monitor's notifications at time
+/// `at`.
 async fn hold(
     tx: &mut Tx,
     organisation_id: OrganisationId,

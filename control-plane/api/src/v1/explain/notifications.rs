@@ -1,4 +1,4 @@
-//! The incident of a monitor at a time, and its notifications until then.
+//! Reconstructs a monitor's incident and notification state at a point in time.
 
 use super::group::group;
 use super::incident::channels_of;
@@ -17,14 +17,14 @@ use hyperverge_control_store::history::{
 };
 use hyperverge_control_store::incidents::{self, Event, Incident};
 
-/// How many events of a timeline are read, the newest first.
+/// Maximum number of timeline events to load, starting from the most recent.
 const EVENTS: i64 = 200;
 
-/// The incident that was open, with its state at that time.
+/// The state of a monitor's open incident at a point in time.
 #[derive(Default)]
 pub(super) struct Then {
     pub(super) incident: Option<Incident>,
-    /// The newest decision that was based on the state of regions, and its time.
+    /// The timestamp and result of the latest decision based on region states.
     pub(super) decided: Option<(Timestamp, Evaluation)>,
     pub(super) intents: Vec<StoredIntent>,
     pub(super) group: Option<types::ExplainedGroup>,
@@ -33,7 +33,7 @@ pub(super) struct Then {
     told: Was,
 }
 
-/// The same as [`NotificationState`], with owned texts.
+/// An owned version of [`NotificationState`].
 #[derive(Debug, Default)]
 enum Was {
     #[default]
@@ -56,15 +56,17 @@ impl Then {
     }
 }
 
-/// Reads the state at the end of `span`.
+/// Loads the state of the incident that was open at the end of `span`.
 pub(super) async fn then(tx: &mut Tx, span: Span) -> Result<Then, Problem> {
     let Span { organisation_id, monitor_id, until: at, .. } = span;
     let found = history::incident_at(tx, organisation_id, monitor_id, at).await?;
     let Some(id) = found else { return Ok(Then::default()) };
+
     let incident = incidents::get(tx, organisation_id, id).await?;
     let events = incidents::newest(tx, organisation_id, id, at, EVENTS).await?;
     let mut intents = history::intents(tx, organisation_id, id).await?;
     intents.retain(|intent| intent.created_at <= at);
+
     let over = incident.as_ref().and_then(|incident| incident.resolved_at);
     let mut told = history::incident_deliveries(tx, organisation_id, id, over, at).await?;
     told.retain(|telling| telling.at <= at);
@@ -73,6 +75,7 @@ pub(super) async fn then(tx: &mut Tx, span: Span) -> Result<Then, Problem> {
         Some(incident) => group(tx, organisation_id, incident, at).await?,
         None => None,
     };
+
     let was = was_told(&events, &intents, (&told, &known, group.as_ref()), at);
     let decided = events
         .iter()
@@ -94,26 +97,32 @@ fn was_told(
         let with = lead.map(|lead| format!(" with {lead}, which leads its group"));
         format!("{}{}", utc(one.at), with.unwrap_or_default())
     };
+
     if let Some(first) = began().find(|one| !one.quiet) {
         return Was::Paged(when(first));
     }
-    // Each event has the verdict that the incident had at that time.
+
+    // Use the last event's verdict, because events record the verdict that applied when they
+    // occurred.
     let verdict = events.last().map_or(Verdict::Unknown, |event| event.verdict);
     if let Some(waits) = waiting(intents, verdict, at) {
         return Was::Waits(why_it_waits(waits, events, at));
     }
+
     let unaccepted = queued().rfind(|one| !one.quiet || verdict != Verdict::Down);
     if let Some(one) = unaccepted.filter(|one| !one.quiet || began().next().is_none()) {
         return not_accepted(&one.delivery, channels, at);
     }
+
     match began().next() {
-        // A low-priority notification does not say that the monitor is down.
+        // A low-priority notification doesn't report an outage, so it only counts if the monitor
+        // was not down.
         Some(first) if verdict != Verdict::Down => Was::Quietly(when(first)),
         _ => Was::Nobody(why_nobody(events, intents, at)),
     }
 }
 
-/// Why a delivery had not notified anybody by `at`.
+/// Returns the notification state for a delivery that had not been accepted by time `at`.
 fn not_accepted(delivery: &Delivery, channels: &[Channel], at: Timestamp) -> Was {
     let channel = channels.iter().find(|channel| channel.id == delivery.channel_id);
     let name = channel.map_or("a deleted channel", |channel| &channel.name);
@@ -124,8 +133,10 @@ fn not_accepted(delivery: &Delivery, channels: &[Channel], at: Timestamp) -> Was
     }
 }
 
-/// The notification that waits at `at`. One that says that the monitor is down comes first. If the
-/// verdict is up, low-priority notifications go only to routes, so they do not count.
+/// Returns the notification that was pending at time `at`, preferring outage notifications.
+///
+/// Low-priority notifications are ignored while the verdict is up, because they are then only sent
+/// through routes.
 pub(super) fn waiting(
     intents: &[StoredIntent],
     verdict: Verdict,
@@ -136,7 +147,7 @@ pub(super) fn waiting(
     counts.min_by_key(|intent| intent.quiet)
 }
 
-/// Why this notification had not been sent by `at`.
+/// Explains why a notification was still pending at time `at`.
 fn why_it_waits(intent: &StoredIntent, events: &[Event], at: Timestamp) -> String {
     let held = events.iter().rev().find_map(|event| held_by(event, intent.event_number));
     match (held, &intent.suppression_reason) {
@@ -144,13 +155,13 @@ fn why_it_waits(intent: &StoredIntent, events: &[Event], at: Timestamp) -> Strin
         (None, None) if intent.due_at > at => {
             format!("other incidents with the same cause may begin until {}", utc(intent.due_at))
         }
-        // `hold_reason` is from a later time.
+        // Ignore the intent's suppression reason, because it was recorded after `at`.
         (None, Some(_)) if intent.due_at > at => "other incidents may have the same cause".into(),
         (None, _) => "it was due, but not sent yet".into(),
     }
 }
 
-/// The reason in `event` for which the notification of the event `number` waits.
+/// If `event` suppressed the notification for `event_number`, returns the reason.
 fn held_by(event: &Event, number: i64) -> Option<String> {
     if event.kind != "held" {
         return None;
@@ -171,8 +182,10 @@ fn why_nobody(events: &[Event], intents: &[StoredIntent], at: Timestamp) -> Stri
     outcome.or(reasons).unwrap_or_else(|| "it needed no notification".to_owned())
 }
 
-/// The summary for a time whose notifications and revisions retention may have deleted. Without it,
-/// an explanation would say that nobody was notified.
+/// Returns a replacement summary if `at` is outside the retention period.
+///
+/// Notifications and revisions that old may have been deleted, so the normal summary could wrongly
+/// claim that nobody was notified.
 pub(super) fn beyond_retention(api: &Api, at: Timestamp, now: Timestamp) -> Option<String> {
     let days = api.shared.settings().retention.history_days();
     (now - at > TimeDelta::from_days(i64::from(days))).then(|| {

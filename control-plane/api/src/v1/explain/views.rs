@@ -1,4 +1,5 @@
-//! The parts that both explanations have: states of regions, checks and notifications.
+//! API representations of region states, checks and notifications, shared by the incident and
+//! monitor explanations.
 
 use crate::Timestamp as ApiTimestamp;
 use crate::from_stored::FromStored;

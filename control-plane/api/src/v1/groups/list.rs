@@ -11,21 +11,21 @@ use axum::extract::State;
 use hyperverge_control_store::groups;
 use serde::Deserialize;
 
-/// The page and the filter of the list.
+/// Pagination and filter parameters.
 #[derive(Debug, Deserialize, utoipa::IntoParams)]
 #[serde(deny_unknown_fields)]
 #[into_params(parameter_in = Query)]
 pub(super) struct GroupsQuery {
-    /// The number of items on a page, 1 to 200.
+    /// Maximum number of items per page, from 1 to 200.
     #[param(default = 50, minimum = 1, maximum = 200)]
     limit: Option<i64>,
-    /// The `next_cursor` of the previous page. Leave it out to get the first page.
+    /// The `next_cursor` from the previous page. Omit to get the first page.
     cursor: Option<String>,
-    /// `open` or `resolved`.
+    /// Filter by state: `open` or `resolved`.
     state: Option<String>,
 }
 
-/// Lists groups, the newest first.
+/// Lists incident groups, newest first.
 #[utoipa::path(get, path = "/groups", tag = "incidents", operation_id = "list_groups",
     params(GroupsQuery), responses((status = 200, body = Page<GroupView>)))]
 pub(super) async fn list(

@@ -1,4 +1,5 @@
-//! Groups: incidents with one cause, of which people are notified once.
+//! Endpoints for incident groups, which combine incidents with a common cause into a single
+//! notification.
 
 mod get;
 mod list;
@@ -27,26 +28,26 @@ pub(super) fn router() -> OpenApiRouter<Api> {
 struct GroupView {
     id: Uuid,
     cause: types::GroupCause,
-    /// The cause in one sentence.
+    /// A one-sentence description of the cause.
     summary: String,
     /// `open` until the last member resolves, then `resolved`.
     state: GroupState,
     opened_at: ApiTimestamp,
     resolved_at: Option<ApiTimestamp>,
-    /// The id of the incident whose notifications cover the group.
+    /// The ID of the lead incident, which sends notifications on behalf of the group.
     lead: Uuid,
-    /// Whether a receiver has accepted a notification of the group.
+    /// Whether a notification for the group has been delivered.
     paged: bool,
-    /// The number of members.
+    /// The number of incidents in the group.
     member_count: u32,
-    /// The number of members that are not resolved.
+    /// The number of unresolved incidents in the group.
     unresolved_count: u32,
-    /// The first 200 members, or 20 in a list, by the time of their first failure.
-    /// `GET /incidents?group=` returns all.
+    /// The incidents in the group, ordered by first failure. Limited to 200, or to 20 in list
+    /// responses. Use `GET /incidents?group=` to list every member.
     members: Vec<types::GroupMember>,
 }
 
-/// Converts groups to answers, each with at most `most` of its members.
+/// Converts groups to API responses, each listing up to `max_members` incidents.
 async fn views(
     tx: &mut Tx,
     organisation: OrganisationId,
@@ -57,6 +58,7 @@ async fn views(
     if ids.is_empty() {
         return Ok(Vec::new());
     }
+
     let sizes = groups::sizes(tx, organisation, ids.clone()).await?;
     let mut members: BTreeMap<GroupId, Vec<types::GroupMember>> = BTreeMap::new();
     for incident in incidents::of_groups(tx, organisation, ids, most).await? {
@@ -64,6 +66,7 @@ async fn views(
             members.entry(group).or_default().push(member(incident));
         }
     }
+
     let leads = groups.iter().map(|group| group.lead_incident_id).collect();
     let unaccepted = alerts::unaccepted(tx, organisation, leads).await?;
     let shown = groups.into_iter().map(|mut group| {

@@ -1,4 +1,5 @@
-//! The child process. It reads one request from standard input, and writes the result or a refusal.
+//! The converter child process, which reads one request from stdin and writes the result or an
+//! error to stdout.
 
 use super::{ImportFile, ImportFormat, ImportOmission, ImportRequest, ImportResult, Refusal};
 use crate::limits::{IMPORT_FILES, IMPORT_MEMORY, IMPORT_NAME_BYTES, IMPORT_TIME};
@@ -9,15 +10,18 @@ use rustix::process::{Resource, Rlimit, getrlimit, setrlimit};
 use std::io::{self, BufWriter, Write};
 use std::mem::take;
 
-/// Limits this process, and converts the upload on its standard input.
+/// Applies resource limits to the current process, then converts the upload read from stdin.
 pub fn convert_upload() -> io::Result<()> {
     lower(Resource::Data, IMPORT_MEMORY)?;
-    // The parent ends it earlier, unless that was killed.
+    // The parent normally enforces the timeout. This CPU limit is a fallback in case the parent is
+    // killed.
     lower(Resource::Cpu, IMPORT_TIME.as_secs() + 1)?;
-    // Uploads have secrets.
+    // Disable core dumps, because uploads may contain secrets.
     lower(Resource::Core, 0)?;
-    // If the host lacks memory, this process should be killed first. Not every host allows the request.
+    // Make this process the OOM killer's first choice. Errors are ignored because some hosts don't
+    // allow this.
     std::fs::write("/proc/self/oom_score_adj", "1000").ok();
+
     let request = serde_json::from_reader(io::stdin().lock())?;
     let runtime = tokio::runtime::Builder::new_current_thread().enable_all().build()?;
     let mut out = BufWriter::new(io::stdout().lock());
@@ -35,10 +39,12 @@ async fn result(mut request: ImportRequest) -> Result<ImportResult, Refusal> {
     if !(1..=IMPORT_FILES).contains(&files.len()) {
         return Err(Refusal::new("files", format!("must be 1 to {IMPORT_FILES} files")));
     }
+
     let format = format(request)?;
     let files = files.into_iter().enumerate().map(decode).collect::<Result<_, _>>()?;
     let done = upload::convert(format, files, &variables).await;
     let done = done.map_err(|why| Refusal::new("files", format!("cannot be imported: {why:#}")))?;
+
     let listed = |lines: Vec<_>| {
         lines.into_iter().map(|(name, what)| ImportOmission { name, what }).collect()
     };
@@ -64,6 +70,7 @@ fn format(request: ImportRequest) -> Result<Format, Refusal> {
         ..
     } = request;
     let (values, prefix) = (Vec::from_iter(request.values), given(request.prefix));
+
     Ok(match request.format {
         ImportFormat::UptimeKuma => Format::UptimeKuma,
         ImportFormat::Gatus => Format::Gatus,

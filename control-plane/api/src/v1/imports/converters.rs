@@ -1,4 +1,4 @@
-//! Starts a child process for each upload, and ends it with its request.
+//! Spawns a child process for each upload, and kills it if the request is cancelled.
 
 use super::{ImportRequest, Refusal};
 use crate::Problem;
@@ -18,7 +18,8 @@ use tokio::sync::Semaphore;
 
 type Conversion = Result<Box<RawValue>, Refusal>;
 
-/// An organisation has one conversion at a time, so it cannot make all others wait.
+/// Limits concurrent conversions. Each organisation may only run one at a time, so that it can't
+/// starve the others.
 #[derive(Debug)]
 pub(crate) struct Converters {
     places: Semaphore,
@@ -40,9 +41,11 @@ impl Converters {
     ) -> Result<Conversion, Problem> {
         let input = serde_json::to_vec(&request).map_err(Problem::internal)?;
         drop(request);
+
         let turn = self.turn_of(organisation);
         let _turn = turn.acquire().await.map_err(Problem::internal)?;
         let _place = self.places.acquire().await.map_err(Problem::internal)?;
+
         let done = tokio::time::timeout(IMPORT_TIME, convert(program, input)).await;
         let done = done.unwrap_or(Ok(None)).map_err(Problem::internal)?;
         let too_large = || Refusal::new("files", format!("cannot be imported: {TOO_LARGE}"));
@@ -60,18 +63,20 @@ impl Converters {
     }
 }
 
-/// `None` if the child has reached a limit.
+/// Runs a conversion in a child process. Returns `None` if the child exceeds a resource limit.
 async fn convert(program: &Path, input: Vec<u8>) -> io::Result<Option<Conversion>> {
     let mut command = Command::new(program);
     command.arg("convert-upload").env_clear().kill_on_drop(true);
-    // Its last words may quote the upload.
+    // Discard stderr, because crash messages may contain parts of the upload.
     command.stdin(Stdio::piped()).stdout(Stdio::piped()).stderr(Stdio::null());
     let mut child = command.spawn()?;
+
     if let Some(mut stdin) = child.stdin.take() {
-        // If the child ends before it has read everything, its status says why.
+        // Ignore write errors. If the child exits early, its exit status gives the cause.
         stdin.write_all(&input).await.ok();
     }
     drop(input);
+
     let mut output = Vec::new();
     if let Some(stdout) = child.stdout.take() {
         stdout.take(IMPORT_RESULT_BYTES).read_to_end(&mut output).await?;
@@ -79,6 +84,7 @@ async fn convert(program: &Path, input: Vec<u8>) -> io::Result<Option<Conversion
     if output.len() as u64 == IMPORT_RESULT_BYTES {
         return Ok(None);
     }
+
     match child.wait().await? {
         status if status.success() => Ok(Some(serde_json::from_slice(&output)?)),
         status if status.signal().is_some() => Ok(None),

@@ -1,6 +1,7 @@
-//! `POST /imports`: converts the files of another monitor, as `hyperverge import` does.
+//! `POST /imports`: converts files from other monitoring tools, like `hyperverge import`.
 //!
-//! A small file can take any amount of memory and time. So a child process with limits converts it.
+//! Conversion runs in a resource-limited child process, because even a small file can consume
+//! unbounded memory and CPU time.
 
 mod child;
 mod converters;
@@ -31,45 +32,50 @@ pub(super) fn router() -> OpenApiRouter<Api> {
 #[serde(deny_unknown_fields)]
 struct ImportRequest {
     format: ImportFormat,
-    /// One file. `gatus` and `blackbox` take several, and `postman` also environments. Together they have less than 24 MiB.
+    /// The files to convert, totalling less than 24 MiB. Most formats accept a single file. `gatus`
+    /// and `blackbox` accept several, and `postman` also accepts environment files.
     #[schema(min_items = 1, max_items = 200)]
     files: Vec<ImportFile>,
-    /// The values of the environment variables that the files use.
+    /// Values for the environment variables referenced in the files.
     #[serde(default)]
     variables: BTreeMap<String, String>,
-    /// For `openapi`: where the API runs. The default is the document's server.
+    /// For `openapi`: the base URL of the API. Defaults to the server URL in the document.
     base_url: Option<String>,
-    /// For `openapi` and `postman`: the beginning of each monitor's name. The default is the document's title.
+    /// For `openapi` and `postman`: a prefix for monitor names. Defaults to the document title.
     prefix: Option<String>,
     /// For `openapi` and `postman`: the values of parameters and variables.
     #[serde(default)]
     values: BTreeMap<String, String>,
-    /// For `openapi`: the tags of the operations to import. Without tags, paths and operations, all are.
+    /// For `openapi`: import operations with these tags. If `tags`, `paths` and `operations` are
+    /// all empty, every operation is imported.
     #[serde(default)]
     tags: Vec<String>,
-    /// For `openapi`: also the operations at these paths and below them.
+    /// For `openapi`: also import operations at or under these paths.
     #[serde(default)]
     paths: Vec<String>,
-    /// For `openapi`: also those with these ids, even if they are deprecated or seem to change something.
+    /// For `openapi`: also import operations with these IDs, even if they are deprecated or appear
+    /// to have side effects.
     #[serde(default)]
     operations: Vec<String>,
-    /// For `openapi`: tags, paths and ids to leave out. For `postman`: names of folders and requests.
+    /// Items to skip: tags, paths and operation IDs for `openapi`, or folder and request names for
+    /// `postman`.
     #[serde(default)]
     exclude: Vec<String>,
     /// For `openapi`: the name of the security scheme to use, or `none`.
     credentials: Option<String>,
-    /// For `openapi`: do not check formats such as `date-time`.
+    /// For `openapi`: skip validation of string formats such as `date-time`.
     #[serde(default)]
     no_formats: bool,
-    /// For `openapi`: do not check the content type.
+    /// For `openapi`: skip validation of the response content type.
     #[serde(default)]
     no_content_type: bool,
-    /// For `postman`: do not pause requests that may change something.
+    /// For `postman`: enable monitors for requests that may have side effects, instead of importing
+    /// them as paused.
     #[serde(default)]
     all_methods: bool,
 }
 
-/// The program or standard that the files come from.
+/// The tool or file format to import from.
 #[derive(Serialize, Deserialize, utoipa::ToSchema)]
 #[serde(rename_all = "kebab-case")]
 enum ImportFormat {
@@ -82,39 +88,40 @@ enum ImportFormat {
     Urls,
 }
 
-/// A file.
+/// An uploaded file.
 #[derive(Serialize, Deserialize, utoipa::ToSchema)]
 #[serde(deny_unknown_fields)]
 struct ImportFile {
     #[schema(example = "config.yaml", max_length = 255)]
     name: String,
-    /// Its bytes in Base64.
+    /// The Base64-encoded file contents.
     #[schema(example = "e30=")]
     content: String,
 }
 
-/// What the files describe.
+/// The result of converting the uploaded files.
 #[derive(Serialize, utoipa::ToSchema)]
 struct ImportResult {
-    /// Resources for `POST /apply`. They have the secrets of the files as plain text.
+    /// Resources to pass to `POST /apply`. Any secrets in the files are included in plain text.
     #[schema(value_type = Vec<Object>)]
     resources: Vec<Value>,
     left_out: Vec<ImportOmission>,
-    /// What was converted, but needs a look.
+    /// Items that were converted but should be reviewed.
     warnings: Vec<ImportOmission>,
-    /// The variables without a value. Convert the files again with them before you apply the resources.
+    /// Variables that have no value. Supply them and repeat the conversion before applying the
+    /// resources.
     variables: Vec<String>,
 }
 
-/// Something that was not converted, or needs a look.
+/// An item that was not converted or should be reviewed.
 #[derive(Serialize, utoipa::ToSchema)]
 struct ImportOmission {
-    /// Its monitor or section.
+    /// The name of the affected monitor or section.
     name: String,
     what: String,
 }
 
-/// Why nothing was converted.
+/// An error that prevented the upload from being converted.
 #[derive(Serialize, Deserialize)]
 struct Refusal {
     field: String,
@@ -127,7 +134,8 @@ impl Refusal {
     }
 }
 
-/// Converts the files of another monitor. Stores nothing, and reads no file or variable of the server.
+/// Converts files from another monitoring tool. Nothing is saved, and the conversion does not
+/// access the server's files or environment variables.
 #[utoipa::path(post, path = "/imports", tag = "monitors", operation_id = "convert_files",
     request_body = ImportRequest, responses((status = 200, body = ImportResult)))]
 async fn convert(

@@ -12,10 +12,10 @@ use hyperverge_control_core::incident::IncidentState;
 use hyperverge_control_store::incidents::{self, Incident};
 use hyperverge_control_store::{Tx, audit};
 
-/// Acknowledges an incident, which shows others that you take care of it. Reminders and
-/// escalation stop. The first acknowledgement stays until it is undone. Acknowledging the incident that a group's
-/// notification names acknowledges the whole group. Otherwise a resolved incident cannot be
-/// acknowledged.
+/// Acknowledges an incident, showing others that you are handling it and stopping reminders and
+/// escalation. An existing acknowledgement is kept until it is removed. Acknowledging a group's
+/// lead incident acknowledges the whole group. A resolved incident can only be acknowledged if it
+/// leads a group that is still open.
 #[utoipa::path(post, path = "/incidents/{id}/acknowledge", tag = "incidents", operation_id = "acknowledge_incident",
     params(("id" = Uuid, Path, description = "The incident")),
     responses((status = 200, body = types::Incident), (status = 409, description = "The incident is resolved")))]
@@ -36,8 +36,8 @@ pub(super) async fn acknowledge(
     Ok(Json(view))
 }
 
-/// Undoes the acknowledgement of an incident, and of the group that it leads. Reminders and escalation
-/// go on, and steps that became due meanwhile are taken at once.
+/// Removes the acknowledgement from an incident and any group that it leads. Reminders and
+/// escalation resume, and overdue steps run immediately.
 #[utoipa::path(delete, path = "/incidents/{id}/acknowledge", tag = "incidents", operation_id = "unacknowledge_incident",
     params(("id" = Uuid, Path, description = "The incident")),
     responses((status = 200, body = types::Incident), (status = 409, description = "The incident is resolved")))]
@@ -60,7 +60,7 @@ pub(super) async fn unacknowledge(
     Ok(Json(view))
 }
 
-/// The incident, if it or a member of the group that it leads is open.
+/// Loads an incident, returning an error unless it is open or leads a group with an open member.
 async fn unresolved(
     tx: &mut Tx,
     organisation: OrganisationId,

@@ -20,7 +20,7 @@ use serde::Serialize;
 #[derive(Serialize, utoipa::ToSchema)]
 #[schema(as = Comment)]
 pub(super) struct CommentView {
-    /// The number of its event in the timeline.
+    /// The comment's event number in the incident timeline.
     number: i64,
     author: types::Person,
     at: ApiTimestamp,
@@ -29,7 +29,8 @@ pub(super) struct CommentView {
 
 auditable!(CommentView { number, author, at, text });
 
-/// Adds a comment to an incident, also to a resolved one. The timeline and the post-mortem show it.
+/// Adds a comment to an open or resolved incident. Comments appear in the timeline and the
+/// post-mortem.
 #[utoipa::path(post, path = "/incidents/{id}/comments", tag = "incidents", operation_id = "comment_on_incident",
     params(("id" = Uuid, Path, description = "The incident"),
         ("Idempotency-Key" = Option<String>, Header, description = "The same key and body get the same answer for a day")),
@@ -43,10 +44,12 @@ pub(super) async fn comment(
 ) -> Result<Response, Problem> {
     let types::NewComment { text } = body.read()?;
     require_text(&text)?;
+
     let mut create = match Create::begin(&api, caller, request, &body.0).await? {
         Begun::Fresh(create) => create,
         Begun::Replayed(response) => return Ok(response),
     };
+
     let (organisation, now) = (caller.organisation, create.now);
     let written = comments::insert(&mut create.tx, organisation, id, caller.user, &text, now)
         .await?
@@ -55,11 +58,12 @@ pub(super) async fn comment(
         let limit = limits::COMMENTS;
         return Err(Problem::conflict(format!("an incident may have at most {limit} comments")));
     }
+
     let people = People::of(&mut create.tx, organisation, [caller.user]).await?;
     create.finish(&api, &CommentView::new(written, &people)).await
 }
 
-/// Lists the comments on an incident, the oldest first.
+/// Lists the comments on an incident, oldest first.
 #[utoipa::path(get, path = "/incidents/{id}/comments", tag = "incidents", operation_id = "list_incident_comments",
     params(("id" = Uuid, Path, description = "The incident"), PageQuery),
     responses((status = 200, body = Page<CommentView>)))]

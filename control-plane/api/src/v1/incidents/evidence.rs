@@ -12,8 +12,8 @@ use hyperverge_control_core::ids::{IncidentId, OrganisationId};
 use hyperverge_control_store::incidents::{self, Incident};
 use hyperverge_control_store::{Tx, results};
 
-/// Returns a failed check of the incident with its answer, and a successful check to compare it
-/// with.
+/// Returns one of the incident's failed checks, including the target's response, and a successful
+/// check for comparison.
 #[utoipa::path(get, path = "/incidents/{id}/evidence", tag = "incidents", operation_id = "get_incident_evidence",
     params(("id" = Uuid, Path, description = "The incident")),
     responses((status = 200, body = IncidentEvidence)))]

@@ -1,4 +1,5 @@
-//! The wait of a flapping incident, and `POST /incidents/{id}/resolve`, which ends it.
+//! Reports the settling period of flapping incidents, and handles `POST /incidents/{id}/resolve`,
+//! which ends that period early.
 
 use super::view;
 use crate::caller::Editor;
@@ -14,8 +15,9 @@ use hyperverge_control_store::{StoreError, Tx, audit, monitors, states};
 use hyperverge_protocol::monitor::Flap;
 use std::collections::BTreeMap;
 
-/// Resolves a flapping incident now, without waiting for the monitor's `settle`. Checks must show
-/// that the monitor has recovered. The incident ends at that recovery, and its channels are notified.
+/// Resolves a flapping incident immediately, without waiting for the monitor's `settle` period.
+/// Checks must show that the monitor has recovered. The recovery time becomes the incident's end
+/// time, and the incident's channels are notified.
 #[utoipa::path(post, path = "/incidents/{id}/resolve", tag = "incidents", operation_id = "resolve_flapping_incident",
     params(("id" = Uuid, Path, description = "The incident")),
     responses((status = 200, body = types::Incident),
@@ -31,20 +33,23 @@ pub(super) async fn resolve(
     if incident.resolved_at.is_some() {
         return Err(Problem::conflict("the incident is resolved"));
     }
+
     let by = incidents::describe(&mut tx, organisation, caller.user).await?;
     let wait = api.shared.settings().correlator.group_wait_ms();
     let summary = evaluation::end_wait(&mut tx, organisation, &incident, &by, wait).await?;
     let summary = summary.map_err(|refusal| Problem::conflict(refusal.to_string()))?;
     audit::note(&mut tx, &caller, "resolved", ("incident", id, &incident.subject_name)).await?;
+
     let incident = incidents::get(&mut tx, organisation, id).await?.ok_or_else(unknown)?;
     let view = view(&mut tx, organisation, incident).await?;
     tx.commit().await?;
+
     summary.count(&api.shared.metrics);
     api.shared.wake.correlator.notify_one();
     Ok(Json(view))
 }
 
-/// The waits of those incidents that flap, by incident.
+/// Loads the flapping status of each open, flapping incident, keyed by incident ID.
 pub(super) async fn of(
     tx: &mut Tx,
     organisation: OrganisationId,
@@ -55,14 +60,16 @@ pub(super) async fn of(
     if ids.is_empty() {
         return Ok(BTreeMap::new());
     }
+
     let open = incidents::open_of_monitors(tx, organisation, &ids).await?;
     let states = states::verdicts(tx, organisation, ids.clone()).await?;
     let specs = monitors::newest_specs(tx, organisation, ids).await?;
+
     let wait = |incident: &Incident| {
         let monitor_id = incident.monitor_id()?;
         let Flap { changes, within, settle } = specs.get(&monitor_id)?.policy.flap;
         let resolves_at = states.get(&monitor_id)?.settle_until.map(ApiTimestamp::from);
-        // A warning rests while an outage of its monitor is open.
+        // A warning incident is suspended while the same monitor has an open outage.
         let rests =
             open.iter().any(|it| it.subject_id == incident.subject_id && it.track > incident.track);
         (!rests && (changes > 0 || resolves_at.is_some()))

@@ -12,8 +12,8 @@ use hyperverge_control_core::notification::suppression::ActiveSuppression;
 use hyperverge_control_core::paging::{FORECAST_MS, FollowUp, RecipientResolver, forecast};
 use hyperverge_control_services::alerts::load_alerts;
 
-/// Returns the next escalation and the next reminder of an incident, and what suppresses it. The
-/// incident that a group's notification names stands for the whole group.
+/// Returns an incident's next escalation, next reminder and any active suppression. For a group's
+/// lead incident, the response covers the whole group.
 #[utoipa::path(get, path = "/incidents/{id}/follow-ups", tag = "incidents", operation_id = "get_incident_follow_ups",
     params(("id" = Uuid, Path, description = "The incident")),
     responses((status = 200, body = types::IncidentFollowUps)))]
@@ -30,7 +30,8 @@ pub(super) async fn follow_ups(
     if !snapshot.paging.incidents.contains_key(&id) {
         return Err(Problem::not_found("incident"));
     }
-    // A group can have thousands of members.
+
+    // Compute the forecast on a blocking thread, because a group can have thousands of members.
     let answer = tokio::task::spawn_blocking(move || {
         let found = forecast(snapshot, &recipients, id, now);
         types::IncidentFollowUps {

@@ -11,7 +11,7 @@ use hyperverge_api_types as types;
 use hyperverge_control_core::ids::IncidentId;
 use hyperverge_control_store::{incidents, traces};
 
-/// Returns an incident, with the routes that its regions have traced.
+/// Returns an incident, including the traceroutes from its regions.
 #[utoipa::path(get, path = "/incidents/{id}", tag = "incidents", operation_id = "get_incident",
     params(("id" = Uuid, Path, description = "The incident")),
     responses((status = 200, body = types::Incident)))]

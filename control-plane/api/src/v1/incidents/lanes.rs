@@ -17,10 +17,10 @@ use hyperverge_control_store::results::{self, Direction};
 use hyperverge_control_store::{Tx, history, monitors, series};
 use serde::Serialize;
 
-/// How much time is shown before the beginning and after the end, in milliseconds.
+/// Extra time shown before the incident starts and after it resolves.
 const MARGIN_MS: TimeDelta = TimeDelta::from_mins(5);
 
-/// The states of all regions during an incident, on one time axis.
+/// A timeline of each region's state during an incident.
 #[derive(Serialize, utoipa::ToSchema)]
 #[schema(as = IncidentLanes)]
 pub(super) struct LanesView {
@@ -28,11 +28,11 @@ pub(super) struct LanesView {
     to: ApiTimestamp,
     /// The regions, sorted by name. Empty for incidents that are not about a monitor.
     regions: Vec<LaneView>,
-    /// The events of the incident, the oldest first.
+    /// The incident's key events, oldest first.
     marks: Vec<MarkView>,
 }
 
-/// The states of one region.
+/// One region's state over time.
 #[derive(Serialize, utoipa::ToSchema)]
 #[schema(as = IncidentLane)]
 struct LaneView {
@@ -40,31 +40,32 @@ struct LaneView {
     spans: Vec<LaneSpanView>,
 }
 
-/// A time in which all checks of a region had the same result.
+/// A period during which all of a region's checks had the same result.
 #[derive(Serialize, utoipa::ToSchema)]
 #[schema(as = IncidentLaneSpan)]
 struct LaneSpanView {
     from: ApiTimestamp,
     to: ApiTimestamp,
-    /// `up`, `degraded`, `down`, or `unknown` without results.
+    /// The region's state: `up`, `degraded`, `down`, or `unknown` if there were no results.
     state: RegionState,
     reason: Option<String>,
     message: Option<String>,
 }
 
-/// An event of the incident.
+/// A key event marked on the incident timeline.
 #[derive(Serialize, utoipa::ToSchema)]
 #[schema(as = IncidentMark)]
 struct MarkView {
     at: ApiTimestamp,
-    /// `quorum` (enough regions failed), `notified` (a notification arrived), `acknowledged` or
-    /// `resolved`.
+    /// The event type: `quorum` (enough regions were failing), `notified` (a notification was
+    /// delivered), `acknowledged` or `resolved`.
     kind: &'static str,
-    /// The number of the event in the timeline.
+    /// The event's sequence number in the incident timeline.
     event: i64,
 }
 
-/// Returns the state of each region during an incident, and when people were notified.
+/// Returns each region's state over the course of an incident, and the times at which notifications
+/// were delivered.
 #[utoipa::path(get, path = "/incidents/{id}/lanes", tag = "incidents", operation_id = "get_incident_lanes",
     params(("id" = Uuid, Path, description = "The incident")),
     responses((status = 200, body = LanesView)))]
@@ -105,7 +106,7 @@ async fn regions(
         specs.get(&monitor_id).map_or(TimeDelta::ZERO, |spec| Thresholds::of(spec).stale_after_ms);
     let mut regions = Vec::new();
     for series in series::of_monitor(tx, organisation, monitor_id, None).await? {
-        // The state at the beginning comes from the check before it.
+        // Start before `from`, because the initial state is determined by the preceding check.
         let range = (from - gap_ms).to_micros()..=to.to_micros();
         let checks =
             results::span(tx, &series, range, Direction::OldestFirst, LANE_RESULTS).await?;
@@ -127,8 +128,9 @@ async fn marks(
     let first = |is: &dyn Fn(&Event) -> bool| events.iter().find(|event| is(event));
     let of_kind = |kind: EventKind| first(&|event| event.kind == kind.as_str());
     let quorum = first(&|event| matches!(event.verdict, Verdict::Down | Verdict::Degraded));
-    // Earlier acknowledgements were undone.
+    // Use the last acknowledgement, because any earlier ones have been removed.
     let acknowledged = events.iter().rfind(|event| event.kind == EventKind::Acknowledged.as_str());
+
     let mark = |kind, event: Option<&Event>| {
         event.map(|event| MarkView { at: ApiTimestamp::from(event.at), kind, event: event.number })
     };
@@ -140,6 +142,7 @@ async fn marks(
     .into_iter()
     .flatten()
     .collect();
+
     let told =
         history::incident_deliveries(tx, organisation, incident.id, incident.resolved_at, until)
             .await?;
@@ -151,10 +154,13 @@ async fn marks(
             Some(_) => events.iter().rfind(|event| event.at <= telling.at).map_or(1, |e| e.number),
         };
         let is_marked = |mark: &MarkView| (mark.kind, mark.event) == ("notified", event);
-        if let Some(at) = arrived.filter(|_| !marks.iter().any(is_marked)) {
+        if let Some(at) = arrived
+            && !marks.iter().any(is_marked)
+        {
             marks.push(MarkView { at: ApiTimestamp::from(at), kind: "notified", event });
         }
     }
+
     marks.sort_by_key(|mark| mark.at);
     Ok(marks)
 }

@@ -17,36 +17,36 @@ use serde::Deserialize;
 use std::str::FromStr;
 use uuid::Uuid;
 
-/// The page and the filters of the list. An incident must match all filters.
+/// Pagination and filter parameters. An incident must match all filters.
 #[derive(Debug, Deserialize, utoipa::IntoParams)]
 #[serde(deny_unknown_fields)]
 #[into_params(parameter_in = Query)]
 pub(super) struct IncidentsQuery {
-    /// The number of items on a page, 1 to 200.
+    /// Maximum number of items per page, from 1 to 200.
     #[param(default = 50, minimum = 1, maximum = 200)]
     limit: Option<i64>,
-    /// The `next_cursor` of the previous page. Leave it out to get the first page.
+    /// The `next_cursor` from the previous page. Omit to get the first page.
     cursor: Option<String>,
-    /// `open`, `acknowledged`, `resolved`, or `unresolved` (open or acknowledged).
+    /// Filter by state: `open`, `acknowledged`, `resolved` or `unresolved` (open or acknowledged).
     state: Option<String>,
-    /// Only incidents of this monitor, by id or name.
+    /// Filter by monitor name or ID.
     monitor: Option<String>,
-    /// Only incidents about a `monitor`, `agent`, `region`, `database`, `channel`, `secret` or
+    /// Filter by subject type: `monitor`, `agent`, `region`, `database`, `channel`, `secret` or
     /// `latency`.
     subject: Option<String>,
-    /// `local`, `regional` or `global`.
+    /// Filter by scope: `local`, `regional` or `global`.
     scope: Option<String>,
-    /// `critical`, `warning` or `info`.
+    /// Filter by severity: `critical`, `warning` or `info`.
     severity: Option<String>,
-    /// Only incidents of the group with this id.
+    /// Filter by incident group ID.
     group: Option<Uuid>,
-    /// Only incidents that lasted until this time or later (RFC 3339).
+    /// Exclude incidents that ended before this time (RFC 3339).
     since: Option<String>,
-    /// Only incidents that began before this time (RFC 3339).
+    /// Only include incidents that started before this time (RFC 3339).
     until: Option<String>,
 }
 
-/// Lists incidents, the newest first.
+/// Lists incidents, newest first.
 #[utoipa::path(get, path = "/incidents", tag = "incidents", operation_id = "list_incidents",
     params(IncidentsQuery), responses((status = 200, body = Page<types::Incident>)))]
 pub(super) async fn list(

@@ -1,4 +1,4 @@
-//! Incidents, with their timelines, comments and post-mortems.
+//! Endpoints for incidents and their timelines, comments and post-mortems.
 
 mod acknowledge;
 mod comments;
@@ -57,7 +57,7 @@ fn group_reference(group: StoredGroup) -> types::GroupReference {
     }
 }
 
-/// Converts incidents to answers, with their people and groups.
+/// Converts incidents to API responses, loading the related users and groups.
 async fn views(
     tx: &mut Tx,
     organisation: OrganisationId,
@@ -74,6 +74,7 @@ async fn views(
     let receptions =
         alerts::receptions(tx, organisation, incidents.iter().map(|it| it.id).collect()).await?;
     let mut flapping = flapping::of(tx, organisation, &incidents).await?;
+
     let view = |incident: Incident| {
         let mut of_channels = receptions.get(&incident.id).into_iter().flat_map(|it| it.values());
         let notified =
@@ -86,7 +87,7 @@ async fn views(
     Ok(incidents.into_iter().map(view).collect())
 }
 
-/// Converts an incident to an answer.
+/// Converts an incident to an API response.
 pub(super) async fn view(
     tx: &mut Tx,
     organisation: OrganisationId,

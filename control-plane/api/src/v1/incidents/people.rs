@@ -1,4 +1,4 @@
-//! Finds the e-mail addresses of people who acted on an incident.
+//! Looks up the email addresses of users who acted on an incident.
 
 use crate::Problem;
 use hyperverge_api_types as types;
@@ -6,12 +6,12 @@ use hyperverge_control_core::ids::{OrganisationId, UserId};
 use hyperverge_control_store::{Tx, users};
 use std::collections::BTreeMap;
 
-/// The e-mail addresses of people, by id.
+/// Email addresses keyed by user ID.
 #[derive(Debug, Default)]
 pub(super) struct People(BTreeMap<UserId, String>);
 
 impl People {
-    /// Reads the addresses of these people.
+    /// Loads the email addresses of the given users.
     pub(super) async fn of(
         tx: &mut Tx,
         organisation: OrganisationId,
@@ -26,12 +26,12 @@ impl People {
         Ok(Self(users::emails(tx, organisation, ids).await?.into_iter().collect()))
     }
 
-    /// The person for an answer.
+    /// Returns the API representation of a user.
     pub(super) fn person(&self, id: UserId) -> types::Person {
         types::Person { id: id.as_uuid(), email: self.0.get(&id).cloned(), name: None }
     }
 
-    /// The name of the person in a text.
+    /// Returns the user's email address, or a placeholder if the user has been removed.
     pub(super) fn name(&self, id: UserId) -> String {
         self.0.get(&id).cloned().unwrap_or_else(|| "a removed person".to_owned())
     }

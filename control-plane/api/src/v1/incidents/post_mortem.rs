@@ -20,8 +20,8 @@ use hyperverge_control_store::incidents::{self, Event, Incident};
 use hyperverge_control_store::{Tx, channels, comments, deliveries, groups, notices};
 use std::collections::{BTreeMap, BTreeSet};
 
-/// Returns a post-mortem as Markdown, with the summary, impact, timeline, notifications and
-/// comments. You add the root cause and the action items.
+/// Returns a Markdown post-mortem containing the incident's summary, impact, timeline,
+/// notifications and comments. The root cause and action items are left for you to fill in.
 #[utoipa::path(get, path = "/incidents/{id}/post-mortem", tag = "incidents", operation_id = "get_incident_post_mortem",
     params(("id" = Uuid, Path, description = "The incident")),
     responses((status = 200, content_type = "text/markdown", body = String)))]
@@ -54,6 +54,7 @@ async fn record(
         events.pop();
         cut.push("events");
     }
+
     let written = comments::page(tx, organisation, id, 0, limits::COMMENTS).await?;
     let deliveries = deliveries(tx, organisation, &incident, &events, &mut cut).await?;
     let authors = written.iter().map(|comment| comment.author_id);
@@ -66,6 +67,7 @@ async fn record(
     };
     let evidence = super::evidence::view(tx, organisation, &incident).await?.comparison();
     let flapping = super::flapping::of(tx, organisation, std::slice::from_ref(&incident)).await?;
+
     Ok(Record {
         id: id.to_string(),
         subject: (incident.subject_kind.to_string(), incident.subject_name),
@@ -113,6 +115,7 @@ async fn shared_cause(
         members.pop();
         cut.push("incidents of its group");
     }
+
     let member = |incident: Incident| Member {
         name: incident.subject_name,
         state: incident.state.to_string(),
@@ -136,8 +139,8 @@ fn event(event: Event) -> post_mortem::Event {
     }
 }
 
-/// The state of each region, from the stored input of a decision. Empty if the input has none, or
-/// comes from another version.
+/// Extracts the region states from a decision's stored input. Returns an empty list if they are
+/// missing or were written by an incompatible version.
 fn regions(evidence: &serde_json::Value) -> Vec<RegionView> {
     let stored = &evidence["input"]["evaluation"]["regions"];
     serde_json::from_value(stored.clone()).unwrap_or_default()
@@ -156,11 +159,13 @@ async fn deliveries(
     if made.len() >= usize::try_from(deliveries::OF_INCIDENT).unwrap_or(usize::MAX) {
         cut.push("notices");
     }
+
     let mut names: BTreeMap<ChannelId, String> = BTreeMap::new();
     for id in made.iter().map(|one| one.delivery.channel_id).collect::<BTreeSet<_>>() {
         let channel = channels::get(tx, organisation, id).await?;
         names.extend(channel.map(|channel| (id, channel.name)));
     }
+
     let mut deliveries = Vec::with_capacity(made.len());
     for IncidentDelivery { delivery, at, through, .. } in made {
         let channel = names.get(&delivery.channel_id).cloned();
@@ -168,7 +173,8 @@ async fn deliveries(
         if through.is_some() {
             channel.push_str(", with its group");
         }
-        // A notification of the group belongs to the newest event at that time.
+        // Attribute a group notification to this incident's latest event at the time of the
+        // notification.
         let newest = events.iter().rfind(|event| event.at <= at).map_or(0, |event| event.number);
         deliveries.push(DeliveryRecord {
             event_number: through.map_or(delivery.notice.event_number, |_| newest),

@@ -10,7 +10,7 @@ use hyperverge_api_types as types;
 use hyperverge_control_core::ids::IncidentId;
 use hyperverge_control_store::incidents::{self, Event};
 
-/// Lists every event of an incident, the oldest first.
+/// Lists an incident's events, oldest first.
 #[utoipa::path(get, path = "/incidents/{id}/timeline", tag = "incidents", operation_id = "list_incident_events",
     params(("id" = Uuid, Path, description = "The incident"), PageQuery),
     responses((status = 200, body = Page<types::IncidentEvent>)))]

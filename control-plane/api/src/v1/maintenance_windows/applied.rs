@@ -1,10 +1,12 @@
-//! Applies maintenance windows that files describe. Time passes while a file stays the same.
+//! Applies maintenance windows defined in configuration files.
 //!
-//! | the window of the file | what happens |
+//! Applying the same file can have different effects as time passes:
+//!
+//! | Window in the file | Effect on the stored window |
 //! |---|---|
-//! | is over | nothing, but the stored one with the same start ends |
-//! | has the stored start, labels and days | the stored one changes |
-//! | has others | the stored one ends, and a new one begins, because the past must not change |
+//! | Has expired | Ended if it has the same start time, otherwise unchanged |
+//! | Has the same start time, labels and days | Updated in place |
+//! | Has a different start time, labels or days | Ended and replaced, to preserve history |
 
 use super::MaintenanceWindowChange;
 use crate::input::JsonBody;
@@ -40,11 +42,13 @@ impl Applied for MaintenanceWindows {
             body.copied(&returned::MAINTENANCE_WINDOW)?.map(types::NewMaintenanceWindow::into);
         let new: New = new.judge(Vec::new()).map_err(Problem::invalid)?;
         let (name, now) = (new.text.trim().to_owned(), tx.now().await?);
+
         let present = MAINTENANCE_WINDOWS.lock_some(tx, caller.organisation, present).await?;
         let (kept, other) = match present {
             Some(row) if has_schedule(&row, &new) => (Some(row), None),
             other => (None, other),
         };
+
         if is_over(&new, now) {
             let Some(row) = kept else {
                 return Ok(Put { id: None, name, is_new: false, changes: Changes::new() });
@@ -59,6 +63,7 @@ impl Applied for MaintenanceWindows {
                 changes: Changes::from_iter(changes),
             });
         }
+
         let change = match &kept {
             Some(row) => change_of_file(tx, caller.organisation, row, &body).await,
             None => Err(Problem::not_found("maintenance window")),
@@ -66,6 +71,7 @@ impl Applied for MaintenanceWindows {
         if let Some(row) = other.clone() {
             suppressions::end_row::<types::MaintenanceWindow>(tx, caller, row).await?;
         }
+
         let new = || Ok(Draft { value: New { text: name.clone(), ..new }, problems: Vec::new() });
         let put = resource::put::<types::MaintenanceWindow>(
             (tx, caller),
@@ -91,14 +97,17 @@ impl Applied for MaintenanceWindows {
     }
 }
 
-/// A window that ends before it begins is a mistake, and is refused later.
+/// Returns `true` if the window has already ended.
+///
+/// Returns `false` for a window that ends before it starts, so that validation can reject it later.
 pub(super) fn is_over(new: &New, now: Timestamp) -> bool {
     let last = new.repeats.as_ref().map_or(Some(new.ends_at), |repeats| repeats.until);
     last.is_some_and(|last| Timestamp::from(last) <= now)
         && new.starts_at.is_none_or(|start| start.0 < new.ends_at.0)
 }
 
-/// Whether the file would have made this window, at the time at which it was made.
+/// Returns `true` if applying `new` at the time `row` was created would have produced the same
+/// schedule and labels.
 fn has_schedule(row: &StoredSuppression, new: &New) -> bool {
     let endless = |repeats: Repeats| Repeats { until: NEVER, ..repeats };
     let (repeats, stored) = (new.repeats.clone().map(Repeats::from).map(endless), &row.suppression);
@@ -109,8 +118,10 @@ fn has_schedule(row: &StoredSuppression, new: &New) -> bool {
         && new.matchers.labels == stored.matchers.labels
 }
 
-/// The change that a file asks for. The former name of a renamed monitor still means that monitor,
-/// unless another monitor has taken the name.
+/// Builds the update that a configuration file specifies for a stored window.
+///
+/// A renamed monitor can still be referenced by its old name, unless another monitor now has that
+/// name.
 async fn change_of_file(
     tx: &mut Tx,
     organisation: OrganisationId,
@@ -120,9 +131,13 @@ async fn change_of_file(
     let (_, draft) = body.returned(&returned::MAINTENANCE_WINDOW, row.id())?;
     let mut draft: Draft<Change> = draft.map(MaintenanceWindowChange::into);
     draft.value.is_from_file = true;
-    // The stored times follow from those of the file, but may be later ones.
+
+    // Keep the stored times. They are derived from the times in the file, but may be later.
     draft.value.starts_at = None;
-    draft.value.ends_at = draft.value.ends_at.filter(|_| row.repeats.is_none());
+    if row.repeats.is_some() {
+        draft.value.ends_at = None;
+    }
+
     let Some(wanted) = &mut draft.value.matchers else { return Ok(draft) };
     let present = &row.suppression.matchers.monitors;
     let other = wanted.monitors.iter().take(SUPPRESSION_MONITORS);

@@ -1,4 +1,4 @@
-//! Maintenance windows: they suppress notifications about announced work.
+//! Endpoints for maintenance windows, which suppress notifications during scheduled maintenance.
 
 mod applied;
 mod replace;
@@ -47,19 +47,19 @@ impl SuppressionView for types::MaintenanceWindow {
     }
 }
 
-/// The fields to change. Others keep their values.
+/// The maintenance window fields to update. Omitted fields are left unchanged.
 #[derive(Deserialize, utoipa::ToSchema)]
 #[serde(deny_unknown_fields)]
 struct MaintenanceWindowChange {
-    /// The new end, which must be in the future. To end the window now, use `DELETE`.
+    /// The new end time, which must be in the future. To end the window immediately, use `DELETE`.
     ends_at: Option<ApiTimestamp>,
     #[schema(value_type = Option<inputs::Line>)]
     name: Option<String>,
-    /// Cannot change. You can leave it out.
+    /// The monitors that the window applies to. Optional, and cannot be changed.
     matchers: Option<types::Matchers>,
-    /// Cannot change. You can leave it out.
+    /// The start time. Optional, and cannot be changed.
     starts_at: Option<ApiTimestamp>,
-    /// Only `until` can change.
+    /// The recurrence schedule. Only `until` can be changed.
     repeats: Option<types::Repeats>,
 }
 
@@ -90,7 +90,8 @@ impl From<MaintenanceWindowChange> for Change {
     }
 }
 
-/// Lists maintenance windows, the newest first. Ended ones are kept as long as results.
+/// Lists maintenance windows, newest first. Expired windows have the same retention period as check
+/// results.
 #[utoipa::path(get, path = "/maintenance-windows", tag = "notification", operation_id = "list_maintenance_windows",
     params(SuppressionsQuery), responses((status = 200, body = Page<types::MaintenanceWindow>)))]
 async fn list(
@@ -101,7 +102,8 @@ async fn list(
     suppressions::list(&api, caller, query).await
 }
 
-/// Creates a maintenance window. It applies to waiting notifications at once.
+/// Creates a maintenance window. The window also applies immediately to notifications that are
+/// already pending.
 #[utoipa::path(post, path = "/maintenance-windows", tag = "notification", operation_id = "create_maintenance_window",
     params(("Idempotency-Key" = Option<String>, Header, description = "The same key and body get the same answer for a day")),
     request_body = types::NewMaintenanceWindow, responses((status = 201, body = types::MaintenanceWindow)))]
@@ -127,7 +129,7 @@ async fn get(
     resource::get::<types::MaintenanceWindow>(&api, caller, id).await
 }
 
-/// Changes the end or the text of a maintenance window that has not ended.
+/// Updates the end time or name of a maintenance window that has not yet ended.
 #[utoipa::path(patch, path = "/maintenance-windows/{id}", tag = "notification", operation_id = "change_maintenance_window",
     params(("id" = Uuid, Path, description = "The maintenance window"),
         ("If-Match" = Option<String>, Header, description = "The ETag that you read. The answer is 412 if it has changed")),
@@ -146,7 +148,8 @@ async fn patch(
         .await
 }
 
-/// Ends a maintenance window now. It stays in the list, to explain later why nobody was notified.
+/// Ends a maintenance window immediately. The window remains listed as a record of why
+/// notifications were suppressed.
 #[utoipa::path(delete, path = "/maintenance-windows/{id}", tag = "notification", operation_id = "end_maintenance_window",
     params(("id" = Uuid, Path, description = "The maintenance window"),
         ("If-Match" = Option<String>, Header, description = "The ETag that you read. The answer is 412 if it has changed")),

@@ -1,4 +1,5 @@
-//! `POST /maintenance-windows/{id}/replace`: changes any field, by the same rules as a file.
+//! `POST /maintenance-windows/{id}/replace`: updates any field, following the same rules as
+//! applying a configuration file.
 
 use super::applied::{MaintenanceWindows, is_over};
 use crate::caller::Editor;
@@ -13,8 +14,8 @@ use hyperverge_api_types::{MaintenanceWindow, NewMaintenanceWindow};
 use hyperverge_control_core::ids::SuppressionId;
 use hyperverge_control_store::sources;
 
-/// Changes any field of a maintenance window. The past must stay, so with another start, other labels
-/// or other days the window ends, and the answer is a new one.
+/// Updates any field of a maintenance window. To preserve history, changing the start time, labels
+/// or days ends the existing window and returns a new one.
 #[utoipa::path(post, path = "/maintenance-windows/{id}/replace", tag = "notification", operation_id = "replace_maintenance_window",
     params(("id" = Uuid, Path, description = "The maintenance window"),
         ("If-Match" = Option<String>, Header, description = "The ETag that you read. The answer is 412 if it has changed")),
@@ -32,6 +33,7 @@ pub(super) async fn replace(
     let mut tx = api.shared.store.begin().await?;
     let row = resource::lock::<MaintenanceWindow>(&mut tx, caller, id, &preconditions).await?;
     seen.require(row.revision)?;
+
     let now = tx.now().await?;
     if row.over_at() <= now {
         return Err(Problem::conflict("it has ended, so it cannot change; create a new one"));
@@ -40,6 +42,7 @@ pub(super) async fn replace(
         let field = if new.repeats.is_some() { "repeats.until" } else { "ends_at" };
         return Err(Problem::field(field, "must be in the future"));
     }
+
     let put = MaintenanceWindows::put(&mut tx, &api, caller, body, Some(id)).await?;
     let successor = put.id.map_or(id, SuppressionId::from_uuid);
     sources::pass_on(&mut tx, caller.organisation, id, successor).await?;

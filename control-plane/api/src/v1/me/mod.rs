@@ -1,4 +1,4 @@
-//! `/me`: your own account.
+//! `/me`: endpoints for the authenticated user's account.
 
 mod password;
 mod provider;
@@ -67,7 +67,8 @@ async fn own(api: &Api, caller: &Caller) -> Result<User, Problem> {
     user.ok_or_else(|| Problem::not_found("person"))
 }
 
-/// Checks the password again. After a wrong one, the next attempt must wait, as at the sign-in.
+/// Re-authenticates the user by password. Failed attempts are throttled in the same way as
+/// sign-ins.
 async fn require_password(
     api: &Api,
     caller: &Caller,
@@ -78,6 +79,7 @@ async fn require_password(
     let origin = Origin { account: user.email.clone(), network: caller.network, is_known: true };
     let now = hyperverge_control_base::clock::monotonic();
     api.throttle.attempt(&origin, now).map_err(Problem::too_many_requests)?;
+
     let mut tx = api.shared.store.read().await?;
     let stored = users::by_email(&mut tx, &user.email).await?.map(|(_, stored)| stored);
     drop(tx);
@@ -85,11 +87,12 @@ async fn require_password(
         api.throttle.failed(&origin, hyperverge_control_base::clock::monotonic());
         return Err(Problem::field(field, "is not your present password"));
     }
+
     api.throttle.succeeded(&origin);
     Ok(())
 }
 
-/// Checks a code again, if the account has a second factor.
+/// Verifies a 2FA code if the account has two-factor authentication enabled.
 async fn require_second_factor(api: &Api, user: &User, code: Option<&str>) -> Result<(), Problem> {
     match require_code(api, user, code).await? {
         Code::Good => Ok(()),

@@ -10,7 +10,7 @@ use hyperverge_control_services::notify::{AccountMail, send_account_mail_later};
 use hyperverge_control_store::{access, audit};
 use serde::Deserialize;
 
-/// The present password and the new one.
+/// Your current and new passwords.
 #[derive(Deserialize, utoipa::ToSchema)]
 #[serde(deny_unknown_fields)]
 pub(super) struct PasswordChange {
@@ -20,7 +20,7 @@ pub(super) struct PasswordChange {
     new: String,
 }
 
-/// Changes your password. Your other sessions end, and so do links to reset it.
+/// Changes your password, revoking your other sessions and any password reset links.
 #[utoipa::path(post, path = "/me/password", tag = "auth", operation_id = "change_password",
     request_body = PasswordChange, responses((status = 204)))]
 pub(super) async fn change(
@@ -32,6 +32,7 @@ pub(super) async fn change(
     password::check(&new).map_err(|problem| Problem::field("new", problem.rule))?;
     let user = super::own(&api, &caller).await?;
     super::require_password(&api, &caller, &user, old, "old").await?;
+
     let password_hash = api.passwords.hash(new).await?;
     let mut tx = api.shared.store.begin().await?;
     access::change_password(&mut tx, &user, &password_hash, Some(family)).await?;

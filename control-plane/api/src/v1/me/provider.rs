@@ -1,4 +1,4 @@
-//! `POST /me/provider`: links your account to the sign-in provider.
+//! `POST /me/provider`: links the user's account to the SSO provider.
 
 use super::{own, require_password, require_second_factor};
 use crate::caller::SignedIn;
@@ -11,25 +11,25 @@ use axum::extract::State;
 use http::HeaderMap;
 use serde::{Deserialize, Serialize};
 
-/// Your password, so that nobody else can link the account in an open browser.
+/// Your credentials, required so that nobody can link your account from an unattended browser.
 #[derive(Deserialize, utoipa::ToSchema)]
 #[serde(deny_unknown_fields)]
 pub(super) struct OwnLink {
     #[schema(format = Password)]
     password: String,
-    /// Needed with a second factor: a code of the authenticator, or a recovery code.
+    /// An authenticator code or recovery code. Required if two-factor authentication is enabled.
     code: Option<String>,
 }
 
-/// The next step of a link.
+/// The URL at which to finish linking your account.
 #[derive(Serialize, utoipa::ToSchema)]
 pub(super) struct BegunLink {
-    /// Open it in the browser that got the cookie of this answer.
+    /// Open this URL in the same browser that received this response's cookie.
     url: String,
 }
 
-/// Begins to link your account to the sign-in provider. The account with which you then sign in
-/// there can sign in as you.
+/// Starts linking your account to the SSO provider. The identity that you use at the provider can
+/// then sign in to your account.
 #[utoipa::path(post, path = "/me/provider", tag = "auth", operation_id = "link_own_account",
     request_body = OwnLink,
     responses((status = 200, body = BegunLink), (status = 409, description = "The organisation has no provider")))]

@@ -1,4 +1,4 @@
-//! Adds an authenticator to your account, or removes it.
+//! Endpoints for enabling and disabling two-factor authentication (2FA).
 
 use super::{own, require_password, require_second_factor};
 use crate::caller::SignedIn;
@@ -14,18 +14,18 @@ use hyperverge_control_store::{audit, second_factors};
 use qrcodegen::{QrCode, QrCodeEcc};
 use serde::{Deserialize, Serialize};
 
-/// The secret for your authenticator. It is shown only once.
+/// The secret to add to your authenticator app. It is returned only once.
 #[derive(Serialize, utoipa::ToSchema)]
 pub(super) struct NewSecondFactor {
-    /// The secret as text, to type it into the authenticator.
+    /// The secret as text, for manual entry.
     secret: String,
-    /// The secret as a link (`otpauth://…`).
+    /// The secret as an `otpauth://` URL.
     url: String,
-    /// The link as a QR code: rows of `0` and `1`, where `1` is dark.
+    /// The URL as a QR code, encoded as rows of `0` (light) and `1` (dark).
     qr: Vec<String>,
 }
 
-/// Your password, so that nobody else can change the authenticator in an open browser.
+/// Your password, required so that nobody can change your authenticator from an unattended browser.
 #[derive(Deserialize, utoipa::ToSchema)]
 #[serde(deny_unknown_fields)]
 pub(super) struct OwnPassword {
@@ -33,7 +33,7 @@ pub(super) struct OwnPassword {
     password: String,
 }
 
-/// A code of the authenticator.
+/// A code from your authenticator app.
 #[derive(Deserialize, utoipa::ToSchema)]
 #[serde(deny_unknown_fields)]
 pub(super) struct FirstCode {
@@ -41,14 +41,14 @@ pub(super) struct FirstCode {
     code: String,
 }
 
-/// Recovery codes, in case you lose the authenticator. Each one works for one sign-in.
+/// Single-use recovery codes for signing in if you lose your authenticator.
 #[derive(Serialize, utoipa::ToSchema)]
 pub(super) struct RecoveryCodes {
     recovery_codes: Vec<String>,
 }
 
-/// Creates a secret for your authenticator. To turn it on, send a code to `POST
-/// /me/second-factor/confirm`.
+/// Generates a secret for your authenticator app. To finish enabling two-factor authentication,
+/// send a code to `POST /me/second-factor/confirm`.
 #[utoipa::path(post, path = "/me/second-factor", tag = "auth", operation_id = "begin_second_factor",
     request_body = OwnPassword, responses((status = 200, body = NewSecondFactor)))]
 pub(super) async fn begin(
@@ -59,15 +59,18 @@ pub(super) async fn begin(
     let OwnPassword { password } = body.read()?;
     let user = own(&api, &caller).await?;
     require_password(&api, &caller, &user, password, "password").await?;
+
     let whose = (user.organisation, user.id);
     let mut tx = api.shared.store.begin().await?;
     let present = second_factors::get(&mut tx, &api.shared.keys, whose).await?;
     if matches!(present, Some((_, Some(_)))) {
         return Err(Problem::conflict("you have a second factor already; remove it first"));
     }
+
     let factor = SecondFactor::generate(&mut hyperverge_control_base::clock::rng());
     second_factors::put(&mut tx, &api.shared.keys, whose, &factor).await?;
     tx.commit().await?;
+
     let url = factor.url(&user.email);
     let qr = QrCode::encode_text(&url, QrCodeEcc::Medium).map_err(Problem::internal)?;
     let row = |y| (0..qr.size()).map(|x| if qr.get_module(x, y) { '1' } else { '0' }).collect();
@@ -75,7 +78,7 @@ pub(super) async fn begin(
     Ok(Json(NewSecondFactor { secret: factor.text(), url, qr }))
 }
 
-/// Turns on the second factor, and returns recovery codes.
+/// Enables two-factor authentication and returns recovery codes.
 #[utoipa::path(post, path = "/me/second-factor/confirm", tag = "auth", operation_id = "confirm_second_factor",
     request_body = FirstCode, responses((status = 200, body = RecoveryCodes)))]
 pub(super) async fn confirm(
@@ -93,12 +96,14 @@ pub(super) async fn confirm(
     if used.is_some() {
         return Err(Problem::conflict("the second factor is already on"));
     }
+
     let wrong =
         || Problem::field("code", "is not the present code; check the clock of your authenticator");
     let attempt = count_code(&api, &user)?;
     let step = factor.step(&code, hyperverge_control_base::clock::wall_ms()).ok_or_else(wrong)?;
     api.throttle.succeeded(&attempt);
     second_factors::used(&mut tx, whose, step).await?;
+
     let codes = recovery_codes(&mut hyperverge_control_base::clock::rng());
     let hashes = codes.iter().map(|code| recovery_hash(code)).collect();
     second_factors::put_codes(&mut tx, user.organisation, user.id, hashes).await?;
@@ -110,6 +115,7 @@ pub(super) async fn confirm(
     )
     .await?;
     tx.commit().await?;
+
     let what = "To sign in with your password, you also need a code of your authenticator.";
     let mail =
         AccountMail::about_change(&user, "Your HyperVerge account has a second factor", what);
@@ -117,7 +123,7 @@ pub(super) async fn confirm(
     Ok(Json(RecoveryCodes { recovery_codes: codes }))
 }
 
-/// Turns off the second factor.
+/// Disables two-factor authentication.
 #[utoipa::path(post, path = "/me/second-factor/remove", tag = "auth", operation_id = "remove_second_factor",
     request_body = RemoveSecondFactor, responses((status = 204)))]
 pub(super) async fn remove(
@@ -129,11 +135,13 @@ pub(super) async fn remove(
     let user = own(&api, &caller).await?;
     require_password(&api, &caller, &user, password, "password").await?;
     require_second_factor(&api, &user, Some(&code)).await?;
+
     let mut tx = api.shared.store.begin().await?;
     second_factors::remove(&mut tx, user.organisation, user.id).await?;
     audit::note(&mut tx, &caller, "removed the second factor of", ("person", user.id, &user.email))
         .await?;
     tx.commit().await?;
+
     let what = "Your password alone signs in to your account.";
     let mail =
         AccountMail::about_change(&user, "Your second factor for HyperVerge was removed", what);
@@ -141,7 +149,7 @@ pub(super) async fn remove(
     Ok(StatusCode::NO_CONTENT)
 }
 
-/// Your password, and a code of the authenticator or a recovery code.
+/// Your password, and either an authenticator code or a recovery code.
 #[derive(Deserialize, utoipa::ToSchema)]
 #[serde(deny_unknown_fields)]
 pub(super) struct RemoveSecondFactor {

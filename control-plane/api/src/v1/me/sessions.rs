@@ -1,4 +1,4 @@
-//! Your sessions: where you are signed in.
+//! Endpoints for listing and revoking the authenticated user's sessions.
 
 use crate::caller::SignedIn;
 use crate::input::Id;
@@ -16,20 +16,20 @@ pub(super) struct Sessions {
     items: Vec<Session>,
 }
 
-/// A session.
+/// An active sign-in session.
 #[derive(Serialize, utoipa::ToSchema)]
 struct Session {
     id: Uuid,
-    /// The name of the browser or program, from `User-Agent`.
+    /// The browser or client name, taken from the `User-Agent` header.
     client: Option<String>,
     began_at: ApiTimestamp,
-    /// When the session was last used, to a quarter of an hour.
+    /// When the session was last used, accurate to 15 minutes.
     seen_at: ApiTimestamp,
-    /// Whether this request belongs to the session.
+    /// Whether this is the session that made the request.
     current: bool,
 }
 
-/// Lists your sessions, the newest first.
+/// Lists your active sessions, newest first.
 #[utoipa::path(get, path = "/me/sessions", tag = "auth", operation_id = "list_sessions",
     responses((status = 200, body = Sessions)))]
 pub(super) async fn list(
@@ -49,7 +49,7 @@ pub(super) async fn list(
     Ok(Json(Sessions { items: found.into_iter().map(session).collect() }))
 }
 
-/// Ends all your sessions, including this one.
+/// Revokes all of your sessions, including the current session.
 #[utoipa::path(delete, path = "/me/sessions", tag = "auth", operation_id = "end_sessions",
     responses((status = 204)))]
 pub(super) async fn end_all(
@@ -64,7 +64,7 @@ pub(super) async fn end_all(
     Ok(StatusCode::NO_CONTENT)
 }
 
-/// Ends one of your sessions.
+/// Revokes one of your sessions.
 #[utoipa::path(delete, path = "/me/sessions/{id}", tag = "auth", operation_id = "end_session",
     params(("id" = Uuid, Path, description = "The session")), responses((status = 204)))]
 pub(super) async fn end(

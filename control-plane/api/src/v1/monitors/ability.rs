@@ -1,4 +1,5 @@
-//! Warns of parts of a monitor that check nothing, and if no agent of a region can run it.
+//! Warns about monitor settings that check nothing, and about regions where no agent can run the
+//! monitor.
 
 use hyperverge_control_core::assignment::Monitor;
 use hyperverge_control_core::ids::{MonitorId, OrganisationId};
@@ -6,8 +7,10 @@ use hyperverge_control_store::{StoreError, Tx, assignments};
 use hyperverge_protocol::monitor::{FEATURES, MonitorSpec};
 use std::collections::BTreeSet;
 
-/// Returns the warnings of `spec`, and a sentence for each region whose agents all lack a capability
-/// that it needs. That is no error, because the agents can be upgraded.
+/// Returns the warnings for `spec`, plus a warning for each region where no agent has the required
+/// capabilities.
+///
+/// A missing capability is not an error, because the agents can be upgraded later.
 pub(super) async fn warnings(
     tx: &mut Tx,
     organisation: OrganisationId,
@@ -17,7 +20,8 @@ pub(super) async fn warnings(
     let monitor = Monitor::of(MonitorId::nil(), 0, spec);
     let mut warnings = spec.warnings();
     for region in fleet.regions.iter().filter(|region| monitor.runs_in(region)) {
-        // An agent reports its capabilities with its first heartbeat.
+        // Skip agents that have never sent a heartbeat, because their capabilities are not yet
+        // known.
         let agents = fleet.agents.iter().filter(|agent| {
             agent.region_id == region.id && agent.takes_part() && agent.last_heartbeat_at.is_some()
         });
@@ -25,7 +29,7 @@ pub(super) async fn warnings(
             let capabilities: BTreeSet<String> = agent.capabilities.iter().cloned().collect();
             monitor.lacking(&capabilities).next().map(ToOwned::to_owned)
         });
-        // One capable agent is enough.
+        // `None` sorts first, so a single capable agent suppresses the warning.
         let Some(Some(missing)) = missing.min() else { continue };
         let remedy = match FEATURES.contains(&missing.as_str()) {
             true => "upgrade them",

@@ -1,4 +1,4 @@
-//! Applies monitors that files describe.
+//! Applies monitors defined in configuration files.
 
 use super::NewMonitors;
 use super::delete::end;
@@ -23,7 +23,7 @@ impl Monitors {
         body.copied(&returned::MONITOR)
     }
 
-    /// Whether the monitor is already as `draft` says.
+    /// Returns `true` if the stored monitor already matches `draft`.
     pub(in crate::v1) fn is_unchanged(
         api: &Api,
         caller: Caller,
@@ -58,8 +58,10 @@ impl Applied for Monitors {
             let put = new.add(tx, api, caller, draft).await?;
             return new.write(tx, api, caller).await.map(|_| put);
         };
+
         let id = Some(monitor.id);
-        // Whether the other rules are checked would tell a viewer whether a secret is right.
+        // For viewers, compare the redacted specifications. Otherwise, whether further validation
+        // runs would reveal whether a guessed secret is correct.
         if caller.role < Role::Editor
             && draft.problems.is_empty()
             && redact(&draft.value) == monitor.spec
@@ -71,6 +73,7 @@ impl Applied for Monitors {
                 changes: Changes::new(),
             });
         }
+
         let revised = revise(tx, api, caller, monitor, |_| Ok(draft)).await?;
         Ok(Put {
             id: id.map(MonitorId::as_uuid),

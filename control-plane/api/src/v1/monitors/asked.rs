@@ -1,4 +1,5 @@
-//! The answers to a check from each region: all at once, or line by line as they arrive.
+//! Collects each region's result for an on-demand check, either as a single response or as an
+//! NDJSON stream.
 
 use super::preview::PreviewReader;
 use crate::limits::TRIAL_POLL;
@@ -19,34 +20,34 @@ use hyperverge_protocol::wire::ResultRow;
 use prost::Message;
 use std::time::{Duration, Instant};
 
-/// The content type for JSON values on separate lines.
+/// The content type for newline-delimited JSON.
 pub(super) const LINES: &str = "application/x-ndjson";
 
 pub(super) fn absent(region: String, why: impl Into<String>) -> types::MissingRegion {
     types::MissingRegion { region, why: why.into() }
 }
 
-/// Whether the client accepts separate lines.
+/// Returns `true` if the `Accept` header includes newline-delimited JSON.
 pub(super) fn takes_lines(headers: &HeaderMap) -> bool {
     let accepted = headers.get_all(ACCEPT).iter().filter_map(|value| value.to_str().ok());
     accepted.into_iter().any(|accepted| accepted.contains(LINES))
 }
 
-/// A request to the agents, and what is needed for its answer.
+/// An on-demand check that is waiting for results from agents.
 pub(super) struct Asked {
     pub(super) api: Api,
     pub(super) organisation: OrganisationId,
     pub(super) id: TrialId,
     pub(super) quorum: Quorum,
     pub(super) trace_url: Option<String>,
-    /// Regions without an agent that can check it.
+    /// Regions with no agent able to run the check.
     pub(super) missing: Vec<types::MissingRegion>,
     pub(super) began: Instant,
     pub(super) wait: Duration,
     pub(super) preview: Option<PreviewReader>,
 }
 
-/// The number of answers so far, and whether it is final.
+/// The number of results received so far, and whether the check has finished.
 #[derive(Clone, Copy)]
 struct Progress {
     answers: usize,
@@ -54,13 +55,13 @@ struct Progress {
 }
 
 impl Asked {
-    /// Waits for all answers.
+    /// Waits until every region has responded or the timeout expires.
     pub(super) async fn all(self) -> Result<types::Check, Problem> {
         Ok(self.after(usize::MAX).await?.0)
     }
 
-    /// Sends a line with all answers so far whenever one arrives. The last line is the same as
-    /// [`Self::all`].
+    /// Streams the cumulative results as NDJSON, emitting a line whenever a region responds. The
+    /// last line matches the output of [`Self::wait_for_all`].
     pub(super) fn lines(self) -> Body {
         let begin = Progress { answers: 0, is_over: false };
         Body::from_stream(stream::unfold((self, begin), |(asked, before)| async move {
@@ -81,12 +82,13 @@ impl Asked {
         }))
     }
 
-    /// Waits until there are more answers than `known`, or no more can arrive.
+    /// Waits until more than `known_count` results have arrived, or until the check finishes.
     async fn after(&self, known: usize) -> Result<(types::Check, Progress), Problem> {
         loop {
             let mut tx = self.api.shared.store.read().await?;
             let found = trials::answers(&mut tx, self.organisation, self.id).await?;
             drop(tx);
+
             let answers = found.iter().filter(|one| one.answer.is_some()).count();
             let is_over = answers == found.len() || self.began.elapsed() >= self.wait;
             if is_over || answers > known {
@@ -108,7 +110,8 @@ impl Asked {
     }
 }
 
-/// The answers so far. `missing` are the regions that were not asked.
+/// Builds the API response from the results received so far. `missing` lists the regions that the
+/// check was not sent to.
 pub(super) fn view(
     quorum: Quorum,
     trace_url: Option<&str>,
@@ -134,6 +137,7 @@ pub(super) fn view(
             None => {}
         }
     }
+
     missing.sort_by(|one, other| one.region.cmp(&other.region));
     let verdict = verdict(quorum, regions, &outcomes).into();
     types::Check { verdict, items, missing, preview: None }

@@ -1,4 +1,4 @@
-//! `POST /monitors/{id}/check`: checks a monitor now from each region, and stores the results.
+//! `POST /monitors/{id}/check`: runs an immediate check from each region and stores the results.
 
 use super::asked::absent;
 use super::results::result_view;
@@ -20,8 +20,8 @@ use hyperverge_protocol::BURST_CAPABILITY;
 use hyperverge_protocol::monitor::Kind;
 use std::collections::BTreeMap;
 
-/// Checks a monitor now, once from each of its regions. The results count like all others, so a
-/// failure may open an incident.
+/// Checks a monitor immediately, once from each of its regions. The results are treated like
+/// scheduled checks, so a failure may open an incident.
 #[utoipa::path(post, path = "/monitors/{id}/check", tag = "monitors", operation_id = "check_monitor",
     params(("id" = Uuid, Path, description = "The monitor")), 
     responses((status = 200, body = types::Check), (status = 429, description = "Too many checks in this minute")))]
@@ -42,12 +42,14 @@ pub(super) async fn check(
     if monitor.spec.kind == Kind::Heartbeat {
         return Err(Problem::conflict("agents do not check a job, because it reports itself"));
     }
+
     let now = tx.now().await?;
     if confirmations::asked_by_people(&mut tx, organisation, now - millis(MINUTE)).await?
         >= CHECKS_A_MINUTE
     {
         return Err(Problem::too_many_requests(MINUTE / 4));
     }
+
     let wait = monitor.spec.timeout().0 + TRIAL_GRACE;
     let new = NewConfirmation {
         id: clock::new_id(),
@@ -65,6 +67,7 @@ pub(super) async fn check(
     let regions = assignments::regions(&mut tx, organisation).await?;
     tx.commit().await?;
     api.shared.wake.confirmations.notify_one();
+
     let began = clock::monotonic();
     let (mut tx, asked) = loop {
         let mut tx = api.shared.store.read().await?;
@@ -75,12 +78,15 @@ pub(super) async fn check(
         drop(tx);
         tokio::time::sleep(TRIAL_POLL).await;
     };
+
     let found = results::page(&mut tx, organisation, id, None, None, CHECKED_RESULTS).await?;
-    // A burst that confirms a failure checks more than once: the newest check comes first.
+    // A region may check several times to confirm a failure. Results are sorted newest first, so
+    // keep each region's first entry.
     let mut seen = BTreeMap::new();
     for result in found.into_iter().filter(|result| result.position.burst_id == burst) {
         seen.entry(result.region.clone()).or_insert(result);
     }
+
     let watched = assignment::Monitor::of(id, monitor.revision, &monitor.spec);
     let named = regions.into_iter().filter(|it| watched.runs_in(it)).map(|it| it.name);
     let missing: Vec<_> = named
@@ -93,6 +99,7 @@ pub(super) async fn check(
             absent(name, why)
         })
         .collect();
+
     let outcomes: Vec<_> = seen.values().map(|result| history::outcome(result.outcome)).collect();
     let count = u32::try_from(seen.len() + missing.len()).unwrap_or(u32::MAX);
     let verdict = verdict(monitor.spec.policy.quorum, count, &outcomes).into();
@@ -101,7 +108,8 @@ pub(super) async fn check(
     Ok(Json(types::Check { verdict, items, missing, preview: None }))
 }
 
-/// Waits until the agents have a monitor that has just changed. They check only what they have.
+/// Waits for a recent monitor change to reach the agents, because they can only check monitors that
+/// they have received.
 async fn arrived(api: &Api, organisation: OrganisationId, id: MonitorId) -> Result<(), Problem> {
     let began = clock::monotonic();
     while began.elapsed() < CHANGE_ARRIVES {

@@ -22,12 +22,12 @@ use uuid::Uuid;
 #[derive(Debug, Deserialize, utoipa::IntoParams)]
 #[into_params(parameter_in = Query)]
 pub(super) struct CreateQuery {
-    /// The monitor that this one copies. `__redacted__` keeps a secret of that monitor, unless you
-    /// change where it is sent.
+    /// The ID of a monitor to clone. Pass `__redacted__` to reuse one of its secrets, provided that
+    /// the secret's destination is unchanged.
     clone_of: Option<Uuid>,
 }
 
-/// Creates a monitor. It needs a name and a target. Other fields have defaults.
+/// Creates a monitor. Only the name and target are required.
 #[utoipa::path(post, path = "/monitors", tag = "monitors", operation_id = "create_monitor",
     params(("Idempotency-Key" = Option<String>, Header, description = "The same key and body get the same answer for a day"), CreateQuery),
     request_body = MonitorSpec, responses((status = 201, body = types::Monitor)))]
@@ -43,10 +43,12 @@ pub(super) async fn create(
         None => None,
     };
     let draft = judge(body.copied(&returned::MONITOR)?, original.as_ref());
+
     let mut create = match Create::begin(&api, caller, request, &body.0).await? {
         Begun::Fresh(create) => create,
         Begun::Replayed(response) => return Ok(response),
     };
+
     let monitor = insert(&mut create.tx, &api, caller, draft).await?;
     let warnings = ability::warnings(&mut create.tx, caller.organisation, &monitor.spec).await?;
     let view = types::Monitor { warnings, ..FromStored::from_stored(monitor) };
@@ -55,7 +57,8 @@ pub(super) async fn create(
     Ok(response)
 }
 
-/// The monitor to copy, with its secrets. `None` if these cannot be decrypted.
+/// Loads the specification of the monitor being cloned, including secrets. Returns `None` if the
+/// secrets can't be decrypted.
 async fn original(
     api: &Api,
     caller: Caller,
@@ -68,7 +71,7 @@ async fn original(
     Ok(monitor.whole_spec(&api.shared.keys, caller.organisation).ok())
 }
 
-/// Stores a new monitor.
+/// Validates and stores a new monitor.
 async fn insert(
     tx: &mut Tx,
     api: &Api,
@@ -81,7 +84,8 @@ async fn insert(
     monitors::get(tx, caller.organisation, id).await?.ok_or_else(|| Problem::not_found("monitor"))
 }
 
-/// Checks a new monitor of an organisation that has `count`. Gives it an id and its named secrets.
+/// Validates a new monitor, assigns it an ID and records the named secrets that it uses.
+/// `monitor_count` is the organisation's current number of monitors.
 pub(super) async fn admit(
     tx: &mut Tx,
     api: &Api,
@@ -92,11 +96,13 @@ pub(super) async fn admit(
     let organisation = caller.organisation;
     let spec = references::require(tx, organisation, draft, None).await?;
     let filled = secrets::require(tx, api, caller, &spec, None).await?;
+
     let limit = i64::from(api.shared.settings().limits.monitors);
     if count >= limit {
         let detail = format!("an organisation may have at most {limit} monitors");
         return Err(Problem::conflict(detail));
     }
+
     let id = hyperverge_control_base::clock::new_id();
     if !filled.secrets.is_empty() {
         uses::set(tx, organisation, id, &filled.secrets).await?;
@@ -104,7 +110,7 @@ pub(super) async fn admit(
     Ok((id, spec))
 }
 
-/// Stores monitors that [`admit`] returned.
+/// Stores monitors returned by [`prepare_monitor`].
 pub(super) async fn store(
     tx: &mut Tx,
     api: &Api,

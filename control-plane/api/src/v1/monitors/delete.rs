@@ -15,11 +15,12 @@ use hyperverge_control_store::audit::{self, Act, Diff};
 use hyperverge_control_store::monitors::{self, Monitor};
 use hyperverge_control_store::{Tx, references};
 
-/// How many dependent monitors a refusal names.
+/// Maximum number of dependent monitors listed in an error message.
 const SHOWN: usize = 5;
 
-/// Deletes a monitor. Its incident resolves with a notification. Its results and incidents stay.
-/// Refused while other monitors depend on it. `GET /monitors/{id}/references` lists what names it.
+/// Deletes a monitor. Any open incident is resolved and a notification is sent. Past results and
+/// incidents are kept. Fails if other monitors depend on this monitor. Use
+/// `GET /monitors/{id}/references` to list the resources that reference it.
 #[utoipa::path(delete, path = "/monitors/{id}", tag = "monitors", operation_id = "delete_monitor",
     params(("id" = Uuid, Path, description = "The monitor"),
         ("If-Match" = Option<String>, Header, description = "The ETag that you read. The answer is 412 if it has changed")),
@@ -43,7 +44,7 @@ pub(super) async fn delete(
     Ok(StatusCode::NO_CONTENT)
 }
 
-/// Deletes a locked monitor.
+/// Deletes a monitor that the caller has already locked.
 pub(super) async fn end(tx: &mut Tx, caller: &Caller, monitor: &Monitor) -> Result<(), Problem> {
     let dependents = references::dependents(tx, caller.organisation, &monitor.spec.name).await?;
     if !dependents.is_empty() {
@@ -58,7 +59,8 @@ pub(super) fn needed_by<'a>(dependents: impl Iterator<Item = &'a str>) -> Proble
     Problem::conflict(format!("{why}: {}", names.join(", ")))
 }
 
-/// Deletes locked monitors that no remaining one depends on.
+/// Deletes monitors in bulk. The caller must lock them and ensure that no remaining monitor depends
+/// on them.
 pub(super) async fn end_all(tx: &mut Tx, caller: &Caller, all: &[Monitor]) -> Result<(), Problem> {
     let now = tx.now().await?;
     let specs: Vec<_> = all.iter().map(|monitor| (monitor.id, &monitor.spec)).collect();

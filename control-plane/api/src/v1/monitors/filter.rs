@@ -1,4 +1,4 @@
-//! The filters of `GET /monitors` and `GET /overview`.
+//! Query filters shared by `GET /monitors` and `GET /overview`.
 
 use crate::Problem;
 use crate::limits::{LABEL_FILTERS, SEARCH_CHARS};
@@ -11,34 +11,34 @@ use hyperverge_control_store::monitors_found::{self, Filter, State};
 use hyperverge_protocol::monitor::Kind;
 use serde::Deserialize;
 
-/// The page and the filters of both lists. A monitor must match all filters.
+/// Pagination and filter parameters. A monitor must match all filters.
 #[derive(Debug, Deserialize, utoipa::IntoParams)]
 #[serde(deny_unknown_fields)]
 #[into_params(parameter_in = Query)]
 pub(super) struct MonitorsQuery {
-    /// The number of items on a page, 1 to 200.
+    /// Maximum number of items per page, from 1 to 200.
     #[param(default = 50, minimum = 1, maximum = 200)]
     limit: Option<i64>,
-    /// The `next_cursor` of the previous page. Leave it out to get the first page.
+    /// The `next_cursor` from the previous page. Omit to get the first page.
     cursor: Option<String>,
-    /// Part of the name, the title, the target or the value of a label. Upper and lower case are
-    /// equal.
+    /// Case-insensitive substring to search for in the name, title, target and label values.
     text: Option<String>,
-    /// Labels such as `team:payments`, or `team` for any value, separated by commas. All must
-    /// match.
+    /// Filter by a comma-separated list of labels, all of which must match. Use `team:payments` to
+    /// match a value, or `team` to match any value.
     #[param(example = "team:payments")]
     label: Option<String>,
-    /// The kind of check, such as `http`.
+    /// Filter by monitor kind, such as `http`.
     kind: Option<String>,
-    /// The verdict of an enabled monitor: `up`, `degraded`, `down` or `unknown`. `paused` finds
+    /// Filter by state: `up`, `degraded`, `down` or `unknown` for enabled monitors, or `paused` for
     /// disabled monitors.
     state: Option<String>,
-    /// Only monitors that this region checks.
+    /// Only include monitors checked from this region.
     region: Option<String>,
 }
 
 impl MonitorsQuery {
-    /// Returns the page, and its monitors. If there is a next page, there is one monitor more.
+    /// Returns the pagination parameters and the matching monitors. One extra monitor is included
+    /// if there is a next page.
     pub(super) async fn find(
         self,
         tx: &mut Tx,
@@ -54,6 +54,7 @@ impl MonitorsQuery {
             state: named::word("state", self.state.as_deref(), &State::ALL)?,
             region: named::region(tx, organisation, self.region.as_deref()).await?,
         };
+
         let mut found = match filter.is_empty() {
             true => monitors::page(tx, organisation, &after, rows).await?,
             false => monitors_found::page(tx, organisation, &filter, &after, rows).await?,

@@ -1,4 +1,5 @@
-//! `/monitors/{id}/heartbeat`: returns the reports of a job, and replaces its key.
+//! `/monitors/{id}/heartbeat`: endpoints for listing a heartbeat monitor's pings and rotating its
+//! key.
 
 use crate::caller::{Editor, Viewer};
 use crate::input::Id;
@@ -17,7 +18,7 @@ use hyperverge_control_store::{StoreError, Tx, audit, heartbeats};
 use hyperverge_protocol::monitor::{Kind, MonitorSpec};
 use rand::RngExt;
 
-/// Returns the URL where a job reports, and its newest reports.
+/// Returns a heartbeat monitor's ping URL and most recent pings.
 #[utoipa::path(get, path = "/monitors/{id}/heartbeat", tag = "monitors", operation_id = "get_heartbeat",
     params(("id" = Uuid, Path, description = "The monitor")),
     responses((status = 200, body = types::Heartbeat), (status = 409, description = "The monitor is of another kind")))]
@@ -49,8 +50,8 @@ pub(super) async fn heartbeat(
     }))
 }
 
-/// Replaces the key in the URL where a job reports. The old URL stops working at once. The job keeps
-/// its state and its reports.
+/// Rotates the key in a heartbeat monitor's ping URL. The old URL stops working immediately. The
+/// monitor's state and ping history are preserved.
 #[utoipa::path(post, path = "/monitors/{id}/heartbeat/rotate-key", tag = "monitors", operation_id = "rotate_heartbeat_key",
     params(("id" = Uuid, Path, description = "The monitor")),
     responses((status = 200, body = types::NewHeartbeatUrl), (status = 409, description = "The monitor is of another kind")))]
@@ -85,7 +86,7 @@ fn url(api: &Api, key: &str) -> String {
     format!("{}/ping/{key}", api.shared.settings().server.public_url)
 }
 
-/// Sets up the reports of a job, if the monitor is of this kind.
+/// Initialises ping tracking for a heartbeat monitor. Does nothing for other kinds of monitor.
 pub(super) async fn expect(
     tx: &mut Tx,
     api: &Api,
@@ -99,7 +100,8 @@ pub(super) async fn expect(
     heartbeats::expect(tx, &api.shared.keys, job, &new_key(), now).await
 }
 
-/// Keeps what is known about a job through an edit. Call this before the monitor is replaced.
+/// Carries a heartbeat monitor's state over to its new specification. Must be called before the
+/// stored monitor is replaced.
 pub(super) async fn edit(
     tx: &mut Tx,
     api: &Api,
@@ -109,6 +111,7 @@ pub(super) async fn edit(
     if after.kind != Kind::Heartbeat {
         return Ok(());
     }
+
     let wait = api.shared.settings().correlator.group_wait_ms();
     let now = tx.now().await?;
     let Some(LockedJob { spec, mut reported, .. }) = lock_job(tx, job, wait, now).await? else {

@@ -16,30 +16,33 @@ use hyperverge_control_store::{monitors, series};
 use hyperverge_protocol::duration::Span;
 use serde::Serialize;
 
-/// The numbers of a monitor's `measure`, in steps of time.
+/// Time series of the values extracted by a monitor's `measure` setting.
 #[derive(Serialize, utoipa::ToSchema)]
 #[schema(as = MonitorMeasurements)]
 pub(super) struct MeasurementsView {
-    /// The length of each step.
+    /// The interval between data points.
     step: Span,
     from: ApiTimestamp,
-    /// Set if the time has too many checks for one answer. Values before it are missing.
+    /// Set if the range contains too many checks for one response. Values before this time are
+    /// missing.
     complete_from: Option<ApiTimestamp>,
-    /// Sorted by name and region.
+    /// The time series, sorted by measurement name and region.
     series: Vec<SeriesView>,
 }
 
-/// One number as one region saw it.
+/// The values of one measurement in one region.
 #[derive(Serialize, utoipa::ToSchema)]
 #[schema(as = MeasurementSeries)]
 struct SeriesView {
     name: String,
     region: String,
-    /// The mean of each step, in order. Null where no check has the number.
+    /// The mean value for each interval, in chronological order. Null for intervals in which no
+    /// check recorded the measurement.
     values: Vec<Option<f64>>,
 }
 
-/// Returns the numbers of `measure` for charts, as long as results are kept.
+/// Returns time series of a monitor's `measure` values for charting. Data is available for as long
+/// as check results are retained.
 #[utoipa::path(get, path = "/monitors/{id}/measurements", tag = "monitors", operation_id = "get_monitor_measurements",
     params(("id" = Uuid, Path, description = "The monitor"), SeriesQuery),
     responses((status = 200, body = MeasurementsView)))]
@@ -55,6 +58,7 @@ pub(super) async fn measurements(
         return Err(Problem::not_found("monitor"));
     }
     named::region(&mut tx, organisation, region).await?;
+
     let Steps { from, step, points } = query.steps(tx.now().await?)?;
     let range = from.to_micros()..=(from + step * points as i64).to_micros() - Micros::MICROSECOND;
     let regions = series::of_monitor(&mut tx, organisation, id, region).await?;
@@ -68,6 +72,7 @@ pub(super) async fn measurements(
         let view = |(name, values)| SeriesView { name, region: one.region.clone(), values };
         series.extend(chart.means().map(view));
     }
+
     series.sort_by(|a, b| (&a.name, &a.region).cmp(&(&b.name, &b.region)));
     let step = Span(step.to_std());
     Ok(Json(MeasurementsView {

@@ -1,4 +1,4 @@
-//! Monitors, and their states, results and checks.
+//! Endpoints for managing monitors, reading their states and results, and running on-demand checks.
 
 mod ability;
 mod applied;
@@ -65,7 +65,7 @@ pub(super) fn router() -> OpenApiRouter<Api> {
         .routes(routes!(results::results))
 }
 
-/// Paths that exist only with the prefix `/api/v1`.
+/// Returns the routes that are only served under the `/api/v1` prefix.
 pub(super) fn overview_router() -> OpenApiRouter<Api> {
     OpenApiRouter::default()
         .routes(routes!(overview::overview))
@@ -99,7 +99,8 @@ impl FromStored<Monitor> for types::Monitor {
     }
 }
 
-/// The revision, and the verdict if it is known, because that changes without a new revision.
+/// Returns the monitor's ETag, built from its revision and any known verdict. The verdict is
+/// included because it changes without a new revision.
 fn etag_of(monitor: &types::Monitor) -> HeaderValue {
     let types::MonitorState { verdict, scope } = &monitor.state;
     let tag = match scope {
@@ -110,7 +111,7 @@ fn etag_of(monitor: &types::Monitor) -> HeaderValue {
     with_source(tag, monitor.source.as_ref())
 }
 
-/// Replaces `__redacted__` by the `stored` secrets, and checks all fields.
+/// Replaces `__redacted__` placeholders with the secrets from `stored`, then validates all fields.
 fn judge(draft: Draft<MonitorSpec>, stored: Option<&MonitorSpec>) -> Draft<MonitorSpec> {
     let Draft { value: spec, problems } = draft;
     let (value, problems) = match restore(spec.clone(), stored) {
@@ -122,7 +123,7 @@ fn judge(draft: Draft<MonitorSpec>, stored: Option<&MonitorSpec>) -> Draft<Monit
     Draft { problems, value }
 }
 
-/// Converts a violated unique key to an error of the field `name`.
+/// Maps a unique constraint violation to an error on the `name` field.
 fn name_taken(error: StoreError) -> Problem {
     match error {
         StoreError::Conflict => Problem::taken("name", "is the name of another monitor"),
@@ -130,7 +131,8 @@ fn name_taken(error: StoreError) -> Problem {
     }
 }
 
-/// Wakes the tasks that act on changed monitors. Call it after the commit.
+/// Wakes the background tasks that react to monitor changes. Must be called after the transaction
+/// commits.
 fn wake(api: &Api) {
     api.shared.wake.planner.notify_one();
     api.shared.wake.correlator.notify_one();

@@ -1,4 +1,5 @@
-//! The new monitors of files. Each is checked alone, and they are stored together.
+//! Creates monitors from configuration files, validating them individually and inserting them in a
+//! batch.
 
 use super::{create, judge};
 use crate::v1::apply::Put;
@@ -12,7 +13,7 @@ use hyperverge_protocol::monitor::MonitorSpec;
 
 #[derive(Default)]
 pub(in crate::v1) struct NewMonitors {
-    /// The monitors of the organisation, with those that wait. They are counted once.
+    /// The organisation's total number of monitors, including pending ones. Loaded on first use.
     count: Option<i64>,
     waiting: Vec<(MonitorId, MonitorSpec, Diff)>,
 }
@@ -40,7 +41,7 @@ impl NewMonitors {
         Ok(Put { id: Some(id.as_uuid()), name, is_new: true, changes: changes.into() })
     }
 
-    /// Stores those that wait, and returns their ids.
+    /// Inserts the pending monitors and returns their IDs.
     pub(in crate::v1) async fn write(
         &mut self,
         tx: &mut Tx,
@@ -51,12 +52,14 @@ impl NewMonitors {
         if waiting.is_empty() {
             return Ok(Vec::new());
         }
+
         let (mut specs, mut acts) = (Vec::new(), Vec::new());
         for (id, spec, changes) in &mut waiting {
             specs.push((*id, &*spec));
             let (id, changes) = (id.to_string(), std::mem::take(changes));
             acts.push(Act { action: "created", kind: "monitor", id, name: &spec.name, changes });
         }
+
         create::store(tx, api, caller.organisation, &specs).await?;
         audit::record_all(tx, &caller, acts).await?;
         Ok(specs.into_iter().map(|(id, _)| id).collect())

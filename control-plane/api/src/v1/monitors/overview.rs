@@ -40,6 +40,7 @@ pub(super) async fn overview(
     let (query, rows) = query.find(&mut tx, caller.organisation).await?;
     let Page { items, next_cursor } =
         Paged::new(rows, &query, |monitor| monitor.spec.name.clone())?.0;
+
     let ids: Vec<MonitorId> = items.iter().map(|monitor| monitor.id).collect();
     let seen = states::overview(&mut tx, caller.organisation, &ids, now).await?;
     let mut seen: BTreeMap<MonitorId, types::MonitorRegions> =

@@ -13,7 +13,7 @@ use hyperverge_protocol::json::{Draft, joined};
 use hyperverge_protocol::monitor::MonitorSpec;
 use serde_json::{Map, Value};
 
-/// Changes the fields that you send. `null` restores a default.
+/// Updates the given fields of a monitor. Set a field to `null` to restore its default.
 #[utoipa::path(patch, path = "/monitors/{id}", tag = "monitors", operation_id = "change_monitor",
     params(("id" = Uuid, Path, description = "The monitor"),
         ("If-Match" = Option<String>, Header, description = "The ETag that you read. The answer is 412 if it has changed")),
@@ -36,19 +36,22 @@ pub(super) async fn patch(
     .await
 }
 
-/// Applies the patch to a specification.
+/// Applies a JSON merge patch to a monitor specification.
 pub(super) fn patched(
     present: &MonitorSpec,
     mut patch: Map<String, Value>,
 ) -> Result<Draft<MonitorSpec>, Problem> {
     let mut target = serde_json::to_value(present).map_err(Problem::internal)?;
     take_names(&mut patch, &target);
-    // A new kind of `auth` replaces the other one.
+
+    // If the patch switches to a different `auth` method, clear the old method instead of merging
+    // the two.
     let auth = patch.get("http").and_then(|http| http["auth"].as_object());
     if auth.is_some_and(|auth| auth.keys().any(|kind| target["http"]["auth"].get(kind).is_none())) {
         target["http"]["auth"] = Value::Null;
     }
-    // A schema is replaced as a whole. A merge would keep old rules, and drop `"const": null`.
+
+    // Replace JSON schemas entirely, because merging would keep old rules and drop `"const": null`.
     let schemas = ["expect", "warn"].map(|section| {
         let schema = patch.get(section).map(|section| &section["schema"]);
         (section, schema.filter(|schema| schema.is_object()).cloned())
@@ -62,11 +65,13 @@ pub(super) fn patched(
     JsonBody(target.to_string().into()).draft()
 }
 
-/// Writes the names of headers in the same case as `present`, and renames `url` to `target`.
+/// Renames the patch's `url` key to `target`, and changes the case of its header names to match
+/// `current`.
 fn take_names(patch: &mut Map<String, Value>, present: &Value) {
     if let Some(target) = patch.remove("url") {
         patch.entry("target").or_insert(target);
     }
+
     let http = patch.get_mut("http").and_then(Value::as_object_mut);
     let headers = http.and_then(|http| http.get_mut("headers")).and_then(Value::as_object_mut);
     let Some(headers) = headers else { return };
@@ -76,7 +81,8 @@ fn take_names(patch: &mut Map<String, Value>, present: &Value) {
         if let Some(other) = other.cloned()
             && let Some(value) = headers.remove(&other)
         {
-            // If the patch has the old name with `null`, it renames the header.
+            // A patch that also sets the original spelling to `null` is renaming the header, so
+            // keep the value.
             let present = headers.entry(name.clone()).or_insert(Value::Null);
             if present.is_null() {
                 *present = value;
@@ -85,7 +91,8 @@ fn take_names(patch: &mut Map<String, Value>, present: &Value) {
     }
 }
 
-/// Merges as RFC 7396 describes. The parser of the body limits the depth to 128 levels.
+/// Applies a JSON merge patch (RFC 7396). Recursion is bounded by the body parser's depth limit of
+/// 128.
 pub(in crate::v1) fn merge(target: &mut Value, patch: Value) {
     let Value::Object(patch) = patch else {
         *target = patch;
@@ -109,7 +116,7 @@ mod tests {
     use super::*;
     use serde_json::json;
 
-    /// The examples of RFC 7396, appendix A, whose patch is an object.
+    /// Covers the examples in RFC 7396, appendix A, in which the patch is an object.
     #[test]
     fn as_the_rfc_shows() {
         for (mut original, patch, result) in [

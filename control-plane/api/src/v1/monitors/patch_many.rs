@@ -1,4 +1,4 @@
-//! `PATCH /monitors`: makes the same change to many monitors.
+//! `PATCH /monitors`: applies the same update to multiple monitors.
 
 use super::patch::patched;
 use super::put::revise;
@@ -19,20 +19,21 @@ use std::collections::BTreeMap;
 use utoipa::ToSchema;
 use uuid::Uuid;
 
-/// A change to many monitors.
+/// A request to update monitors in bulk.
 #[derive(Deserialize, ToSchema)]
 #[serde(deny_unknown_fields)]
 pub(super) struct ManyMonitorsChange {
     select: SelectMonitors,
-    /// The fields to change, as in `PATCH /monitors/{id}`, but without `name`.
+    /// The fields to update, in the same format as `PATCH /monitors/{id}`. `name` is not allowed.
     #[schema(value_type = Object, example = json!({ "interval": "60s", "labels": { "team": "payments" } }))]
     change: Map<String, Value>,
-    /// Only counts the monitors that would change.
+    /// If `true`, counts the monitors that would change without updating them.
     #[serde(default)]
     dry_run: bool,
 }
 
-/// The monitors to change: those with these ids, or without `ids`, those with all of these labels.
+/// Selects monitors by ID. If `ids` is empty, selects the monitors that have all of the given
+/// labels.
 #[derive(Deserialize, ToSchema)]
 #[serde(deny_unknown_fields, default)]
 #[derive(Default)]
@@ -42,26 +43,28 @@ struct SelectMonitors {
     labels: BTreeMap<String, String>,
 }
 
-/// The number of changed monitors, and those that were refused.
+/// The result of a bulk update.
 #[derive(Default, Serialize, ToSchema)]
 pub(super) struct ManyMonitorsChanged {
     /// The number of monitors that changed.
     changed: u32,
-    /// The monitors that did not change, because the change breaks a rule for them.
+    /// The monitors that were not updated because validation failed.
     refused: Vec<RefusedMonitor>,
 }
 
-/// A monitor that did not change.
+/// A monitor that could not be updated.
 #[derive(Serialize, ToSchema)]
 struct RefusedMonitor {
     id: Uuid,
-    /// Empty if the monitor does not exist.
+    /// The monitor's name, or an empty string if it does not exist.
     name: String,
-    /// After 1,000 errors in the answer, only the first one of each monitor.
+    /// The validation errors. Once the response contains 1,000 errors, only the first error is
+    /// listed for each remaining monitor.
     errors: Vec<FieldProblem>,
 }
 
-/// Makes the same change to up to 1,000 monitors. If some are refused, the others still change.
+/// Applies the same update to as many as 1,000 monitors. Monitors that fail validation are skipped,
+/// and the rest are still updated.
 #[utoipa::path(patch, path = "/monitors", tag = "monitors", operation_id = "change_monitors",
     request_body = ManyMonitorsChange, responses((status = 200, body = ManyMonitorsChanged)))]
 pub(super) async fn patch_many(
@@ -73,10 +76,11 @@ pub(super) async fn patch_many(
     if change.contains_key("name") {
         return Err(Problem::field("change.name", "must differ for each monitor"));
     }
+
     let ids = select.find(&api, caller.organisation).await?;
     let mut came = ManyMonitorsChanged::default();
     let mut listed = 0;
-    // Commit in parts, so that other changes do not wait long.
+    // Commit in batches to avoid blocking other writers for long.
     for ids in ids.chunks(CHANGED_AT_ONCE) {
         let (_bulk, mut tx) = api.bulk_writes.begin(&api.shared.store).await?;
         for id in ids {
@@ -85,6 +89,7 @@ pub(super) async fn patch_many(
                 came.refused.push(RefusedMonitor { id: id.as_uuid(), name: String::new(), errors });
                 continue;
             };
+
             let name = monitor.spec.name.clone();
             let to = |present: &_| patched(present, change.clone());
             match revise(&mut tx, &api, caller, monitor, to).await {
@@ -102,6 +107,7 @@ pub(super) async fn patch_many(
             tx.commit().await?;
         }
     }
+
     if came.changed > 0 && !dry_run {
         wake(&api);
     }
@@ -127,7 +133,9 @@ impl SelectMonitors {
             let found = monitors_found::page(&mut tx, organisation, &filter, "", limit).await?;
             ids = found.into_iter().map(|monitor| monitor.id).collect();
         }
-        // Always lock in the same order, so that two such changes cannot block each other.
+
+        // Sort the IDs so that concurrent bulk updates take locks in the same order and can't
+        // deadlock.
         ids.sort_unstable();
         ids.dedup();
         match ids.len() <= most {

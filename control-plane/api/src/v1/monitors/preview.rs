@@ -1,4 +1,4 @@
-//! The answers that `POST /checks?preview=true` shows.
+//! Response previews for `POST /checks?preview=true`.
 
 use crate::{Api, Problem};
 use hyperverge_api_types as types;
@@ -16,12 +16,14 @@ use serde::Deserialize;
 #[derive(Debug, Deserialize, utoipa::IntoParams)]
 #[into_params(parameter_in = Query)]
 pub(super) struct PreviewQuery {
-    /// Also returns the answers that one region got, for the kinds `http` and `flow`.
+    /// Whether to include the target's responses from one region. Supported for `http` and `flow`
+    /// monitors.
     #[serde(default)]
     pub(super) preview: bool,
 }
 
-/// Reads the previews of a trial. They are deleted when it is dropped, so also if the client leaves.
+/// Reads the response previews of a test run. The previews are deleted on drop, so they are cleaned
+/// up even if the client disconnects.
 pub(super) struct PreviewReader {
     pub(super) api: Api,
     pub(super) organisation: OrganisationId,
@@ -30,7 +32,8 @@ pub(super) struct PreviewReader {
 }
 
 impl PreviewReader {
-    /// Adds the preview to a check that `is_over`. Samples lose the same fields as its bodies.
+    /// Redacts the check's body samples in the same way as preview bodies, and attaches the preview
+    /// once the check has finished.
     pub(super) async fn add_to(
         &self,
         check: &mut types::Check,
@@ -38,11 +41,12 @@ impl PreviewReader {
     ) -> Result<(), Problem> {
         for item in &mut check.items {
             let is_shown = self.shows_bodies || item.outcome.is(Outcome::Fail);
-            item.sample = item.sample.as_deref().filter(|_| is_shown).map(redact_answer);
+            item.sample = if is_shown { item.sample.as_deref().map(redact_answer) } else { None };
         }
         if !is_over {
             return Ok(());
         }
+
         let mut items: Vec<_> = check.items.iter().collect();
         items.sort_by_key(|item| (!item.outcome.is(Outcome::Fail), item.outcome.is(Outcome::Ok)));
         let (mut tx, keys) = (self.api.shared.store.read().await?, &self.api.shared.keys);
@@ -61,7 +65,8 @@ impl PreviewReader {
     }
 
     fn view(&self, answer: wire::PreviewAnswer) -> types::PreviewAnswer {
-        // Masks and closing brackets make a body a little longer than its limit.
+        // Allow some slack, because redaction markers and closing brackets can push a body slightly
+        // over the limit.
         let body = &answer.body[..answer.body.floor_char_boundary(2 * PREVIEW_BYTES)];
         types::PreviewAnswer {
             step: Some(answer.step).filter(|step| !step.is_empty()),

@@ -1,4 +1,4 @@
-//! Deletes many monitors at once, except those that a remaining monitor depends on.
+//! Deletes monitors in bulk, skipping any that a remaining monitor depends on.
 
 use super::delete::{end_all, needed_by};
 use crate::Problem;
@@ -8,15 +8,15 @@ use hyperverge_control_core::people::Caller;
 use hyperverge_control_store::{Tx, monitors, references};
 use std::collections::{BTreeMap, BTreeSet};
 
-/// A monitor that was to be deleted.
+/// The outcome of trying to delete one monitor.
 pub(in crate::v1) struct Pruned {
     pub(in crate::v1) id: MonitorId,
     pub(in crate::v1) name: String,
-    /// Why it stays.
+    /// The reason why the monitor was not deleted, or `None` if it was.
     pub(in crate::v1) refusal: Option<Problem>,
 }
 
-/// Returns those of the monitors that existed.
+/// Tries to delete the given monitors, and returns an outcome for each monitor that existed.
 pub(in crate::v1) async fn prune(
     tx: &mut Tx,
     caller: Caller,
@@ -30,6 +30,7 @@ pub(in crate::v1) async fn prune(
         Pruned { id, name, refusal }
     });
     let pruned: Vec<Pruned> = pruned.collect();
+
     for batch in pruned.chunks(BULK_BATCH) {
         let ids = batch.iter().filter(|one| one.refusal.is_none()).map(|one| one.id).collect();
         let batch = monitors::these(tx, caller.organisation, ids).await?;
@@ -38,7 +39,7 @@ pub(in crate::v1) async fn prune(
     Ok(pruned)
 }
 
-/// The monitors that must stay, each with the remaining ones that depend on it.
+/// Maps each monitor that must be kept to the remaining monitors that depend on it.
 fn needed<'a>(
     parents: &'a BTreeMap<String, Vec<String>>,
     mut leaving: BTreeSet<&str>,

@@ -29,8 +29,8 @@ use hyperverge_logging::error;
 use hyperverge_protocol::json::Draft;
 use hyperverge_protocol::monitor::MonitorSpec;
 
-/// Replaces a monitor. Fields that you leave out get their defaults. `__redacted__` keeps a secret,
-/// unless you change where it is sent.
+/// Replaces a monitor. Omitted fields are reset to their defaults. Pass `__redacted__` to keep an
+/// existing secret, provided that its destination is unchanged.
 #[utoipa::path(put, path = "/monitors/{id}", tag = "monitors", operation_id = "replace_monitor",
     params(("id" = Uuid, Path, description = "The monitor"),
         ("If-Match" = Option<String>, Header, description = "The ETag that you read. The answer is 412 if it has changed")),
@@ -47,8 +47,8 @@ pub(super) async fn put(
     replace(&api, caller, id, (&preconditions, seen), |_| Ok(draft)).await
 }
 
-/// Changes a monitor. `change` gets the present specification, with `__redacted__` for secrets, and
-/// returns the new one. If nothing changes, the revision stays.
+/// Updates a monitor by calling `change` on its current specification, in which secrets are
+/// redacted. The revision is only incremented if the specification changes.
 pub(super) async fn replace(
     api: &Api,
     caller: Caller,
@@ -63,6 +63,7 @@ pub(super) async fn replace(
         .ok_or_else(|| Problem::not_found("monitor"))?;
     preconditions.require(monitor.revision)?;
     seen.require(monitor.revision)?;
+
     let mut revised = revise(&mut tx, api, caller, monitor, change).await?;
     hyperverge_control_store::states::show(
         &mut tx,
@@ -74,22 +75,24 @@ pub(super) async fn replace(
         tx.commit().await?;
         wake(api);
     }
+
     let view =
         types::Monitor { warnings: revised.warnings, ..FromStored::from_stored(revised.monitor) };
     Ok(([(ETAG, super::etag_of(&view))], Json(view)).into_response())
 }
 
-/// A monitor after a change.
+/// The result of updating a monitor.
 pub(super) struct Revised {
     pub(super) monitor: Monitor,
     warnings: Vec<String>,
-    /// Whether anything changed.
+    /// Whether the update created a new revision.
     pub(super) is_new: bool,
-    /// What the audit log recorded.
+    /// The changes recorded in the audit log.
     pub(super) changes: Diff,
 }
 
-/// Changes a locked monitor. If the new specification is refused, nothing is written.
+/// Updates a monitor that the caller has already locked. Nothing is written if the new
+/// specification is invalid.
 pub(super) async fn revise(
     tx: &mut Tx,
     api: &Api,
@@ -108,15 +111,18 @@ pub(super) async fn revise(
         let changes = Diff::default();
         return Ok(Revised { monitor, warnings: Vec::new(), is_new: false, changes });
     }
+
     let spec = references::require(tx, organisation, draft, Some(&monitor.spec)).await?;
     let stored = present.as_ref().map(|present| (id, present));
     let filled = secrets::require(tx, api, caller, &spec, stored).await?;
     let rename = Rename::lock(tx, organisation, &monitor, &spec.name).await?;
+
     heartbeat::edit(tx, api, (organisation, id), &spec).await?;
     let now = tx.now().await?;
     if let Some(ending) = Ending::of(&monitor.spec, &spec) {
         evaluation::end(tx, organisation, id, &monitor.spec, ending, now).await?;
     }
+
     let before = monitor.spec.clone();
     monitor.revision += 1;
     uses::set(tx, organisation, id, &filled.secrets).await?;
@@ -131,12 +137,13 @@ pub(super) async fn revise(
     let monitor =
         monitors::get(tx, organisation, id).await?.ok_or_else(|| Problem::not_found("monitor"))?;
 
-    // A diff redacts secrets on both sides, so it can't show that one was replaced.
+    // Detect secret changes separately, because the diff redacts secrets on both sides.
     let mut changes = Diff::between(&before, &monitor.spec);
     let with_old_secrets = restore(redact(&spec), present.as_ref());
     if changes.is_empty() || with_old_secrets.is_ok_and(|old| old != spec) {
         changes.add_secret_change("secrets");
     }
+
     let (id, name) = (id.to_string(), &monitor.spec.name);
     let act = Act { action: "changed", kind: "monitor", id, name, changes: changes.clone() };
     audit::record(tx, &caller, act).await?;

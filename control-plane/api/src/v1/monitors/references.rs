@@ -1,4 +1,4 @@
-//! Checks that the regions, channels and monitors that a monitor names exist.
+//! Validates a monitor's references to regions, channels and other monitors.
 
 use crate::Problem;
 use hyperverge_control_core::ids::OrganisationId;
@@ -9,9 +9,11 @@ use hyperverge_protocol::monitor::MonitorSpec;
 use hyperverge_protocol::names::is_slug;
 use hyperverge_protocol::problem::FieldProblem;
 
-/// Returns an error if the draft has one, or names a region, channel or monitor that does not
-/// exist. Locks the channels until the commit. Monitors may depend on each other in a circle: the
-/// one that is down first still notifies people.
+/// Returns the draft's specification, or an error if the draft is invalid or references an unknown
+/// region, channel or monitor. Referenced channels stay locked until the transaction ends.
+///
+/// Circular dependencies are allowed, because the first monitor to go down still sends a
+/// notification.
 pub(super) async fn require(
     tx: &mut Tx,
     organisation: OrganisationId,
@@ -30,21 +32,24 @@ pub(super) async fn require(
             problems.push(FieldProblem::new(format!("regions[{index}]"), rule));
         }
     }
+
     for index in channels::lock_names(tx, organisation, &spec.notify).await? {
         let rule = "names a channel that does not exist";
         problems.push(FieldProblem::new(format!("notify[{index}]"), rule));
     }
+
     let parents = || names(&spec.depends_on, limits::PARENTS);
     let is_new = |name: &&String| stored.is_none_or(|stored| !stored.depends_on.contains(name));
     let new = parents().map(|(_, name)| name).filter(is_new).cloned().collect();
     references::hold(tx, organisation, new).await?;
     for (index, name) in parents() {
-        // After a rename, no monitor has the old name.
+        // A monitor that is being renamed can't depend on its old name, which will no longer exist.
         let is_given_up = stored.is_some_and(|stored| stored.name == *name && spec.name != *name);
         if is_given_up || monitors::by_name(tx, organisation, name).await?.is_none() {
             problems.push(unknown_parent(index));
         }
     }
+
     draft.judge(problems).map_err(Problem::invalid)
 }
 
@@ -52,7 +57,8 @@ pub(in crate::v1) fn unknown_parent(index: usize) -> FieldProblem {
     FieldProblem::new(format!("depends_on[{index}]"), "names a monitor that does not exist")
 }
 
-/// The valid names. The draft already has an error for each other one.
+/// Iterates over the well-formed names and their indices. Malformed names have already been
+/// reported in the draft's errors.
 fn names(list: &[String], most: usize) -> impl Iterator<Item = (usize, &String)> {
     list.iter().take(most).enumerate().filter(|(_, name)| is_slug(name))
 }

@@ -1,4 +1,5 @@
-//! `GET /monitors/{id}/references`: what names a monitor, and would lose it if it were deleted.
+//! `GET /monitors/{id}/references`: lists the resources that would be affected by deleting a
+//! monitor.
 
 use crate::caller::Viewer;
 use crate::input::Id;
@@ -14,9 +15,9 @@ use hyperverge_control_store::definitions::{self, Definition, Spec};
 use hyperverge_control_store::{StoreError, Tx, monitors, references as stored};
 use std::collections::BTreeSet;
 
-/// Lists what names a monitor: status pages, maintenance windows and silences that have not ended,
-/// objectives, report schedules, and monitors that depend on it.
-/// Read it before you delete the monitor.
+/// Lists the resources that reference a monitor: status pages, unexpired maintenance windows and
+/// silences, SLOs, report schedules and dependent monitors. Check this list before deleting a
+/// monitor.
 #[utoipa::path(get, path = "/monitors/{id}/references", tag = "monitors", operation_id = "list_monitor_references",
     params(("id" = Uuid, Path, description = "The monitor")),
     responses((status = 200, body = MonitorReferences)))]
@@ -29,6 +30,7 @@ pub(super) async fn references(
     let mut tx = api.shared.store.read().await?;
     let monitor = monitors::get(&mut tx, organisation, id).await?;
     let name = monitor.ok_or_else(|| Problem::not_found("monitor"))?.spec.name;
+
     let referrers = Referrers::read(&mut tx, organisation, Some(&name)).await?;
     let dependents = stored::dependents(&mut tx, organisation, &name).await?;
     let truncated = dependents.len() > LISTED_DEPENDENTS;
@@ -38,11 +40,12 @@ pub(super) async fn references(
     Ok(Json(MonitorReferences { items, truncated }))
 }
 
-/// The resources besides monitors, each with the monitors that it names.
+/// Non-monitor resources, each paired with the monitor names that it references.
 pub(in crate::v1) struct Referrers(Vec<(MonitorReference, BTreeSet<String>)>);
 
 impl Referrers {
-    /// Reads those that may name the monitor `name`, or without a name, all of them.
+    /// Loads the resources that might reference the monitor called `name`, or all resources if
+    /// `name` is `None`.
     pub(in crate::v1) async fn read(
         tx: &mut Tx,
         organisation: OrganisationId,
@@ -62,6 +65,7 @@ impl Referrers {
             };
             (reference(kind, one.id, one.text), one.matchers.monitors.into_iter().collect())
         });
+
         let mut all = Self(pages.chain(suppressions).collect());
         all.add::<ObjectiveSpec>("objective", definitions::find(tx, organisation, name).await?);
         all.add::<ScheduleSpec>(
@@ -78,7 +82,7 @@ impl Referrers {
         }
     }
 
-    /// Those that name this monitor.
+    /// Returns the resources that reference the monitor called `name`.
     pub(in crate::v1) fn of(&self, name: &str) -> impl Iterator<Item = &MonitorReference> {
         self.0.iter().filter(move |(_, names)| names.contains(name)).map(|(one, _)| one)
     }

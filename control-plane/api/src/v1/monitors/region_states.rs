@@ -1,7 +1,7 @@
-//! The state of a monitor in each region, as answers show it.
+//! API representation of a monitor's state in each region.
 
-use crate::{Timestamp as ApiTimestamp};
-use super::egress::{blocked_destination};
+use super::egress::blocked_destination;
+use crate::Timestamp as ApiTimestamp;
 use crate::from_stored::FromStored;
 use hyperverge_api_types as types;
 use hyperverge_control_store::states::{MonitorRegions, RegionItem};
@@ -31,7 +31,7 @@ impl FromStored<RegionItem> for types::RegionState {
             blocked_destination: blocked_destination(
                 item.reason.as_deref(),
                 item.message.as_deref(),
-                item.failure.as_deref()
+                item.failure.as_deref(),
             ),
             reason: item.reason,
             message: item.message,
@@ -53,7 +53,7 @@ pub(super) fn phases(phases: Phases) -> types::Phases {
     }
 }
 
-/// Reads stored details. `None` if this version cannot read them.
+/// Decodes stored check details, returning `None` if this version doesn't understand them.
 pub(super) fn read_details(stored: &[u8]) -> Option<types::Embedded<Details>> {
     let mut details = wire::Details::decode(stored).ok()?;
 

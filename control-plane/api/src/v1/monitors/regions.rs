@@ -10,7 +10,7 @@ use hyperverge_api_types as types;
 use hyperverge_control_core::ids::MonitorId;
 use hyperverge_control_store::states;
 
-/// Returns the verdict of a monitor, and its state in each region.
+/// Returns a monitor's overall verdict and its state in each region.
 #[utoipa::path(get, path = "/monitors/{id}/regions", tag = "monitors", operation_id = "get_monitor_regions",
     params(("id" = Uuid, Path, description = "The monitor")),
     responses((status = 200, body = types::MonitorRegions)))]

@@ -1,7 +1,7 @@
-//! Makes everything that names a monitor follow its rename, in the same transaction.
+//! Updates all references to a monitor when it is renamed, in the same transaction.
 //!
-//! Each changed resource gets a new revision and an entry in the audit log. What has ended keeps the
-//! name of its time: resolved incidents, sent notifications, and past silences and windows.
+//! Each updated resource gets a new revision and an audit log entry. Historical records keep the
+//! old name: resolved incidents, sent notifications, and expired silences and maintenance windows.
 
 use crate::Problem;
 use crate::resource::{self, Context};
@@ -18,7 +18,7 @@ use hyperverge_control_store::status_pages::STATUS_PAGES;
 use hyperverge_control_store::suppressions::{MAINTENANCE_WINDOWS, SILENCES, StoredSuppression};
 use hyperverge_control_store::{Record, Tx, references, states};
 
-/// A rename that has locked the monitors that it changes.
+/// A pending rename whose affected monitors have been locked.
 pub(super) struct Rename {
     monitor: MonitorId,
     from: String,
@@ -27,7 +27,8 @@ pub(super) struct Rename {
 }
 
 impl Rename {
-    /// Prepares the rename of a locked monitor. Returns `None` if it has this name already.
+    /// Prepares to rename a monitor that the caller has already locked. Returns `None` if the name
+    /// is unchanged.
     pub(super) async fn lock(
         tx: &mut Tx,
         organisation: OrganisationId,
@@ -38,22 +39,26 @@ impl Rename {
         if from == to {
             return Ok(None);
         }
+
         let found = references::dependents(tx, organisation, &from).await?;
         let mut ids: Vec<MonitorId> = found.into_iter().map(|(id, _)| id).collect();
-        // Bulk changes lock in this order too.
+        // Lock in ID order, as bulk updates do, to avoid deadlocks.
         ids.sort_unstable();
         let mut dependents = Vec::new();
         for id in &ids {
             let locked = monitors::lock(tx, organisation, *id).await?;
             dependents.extend(locked.filter(|one| one.spec.depends_on.contains(&from)));
         }
-        // The correlator waits for these locks, so it never compares an old name with a new one.
+
+        // Lock the monitor states to block the correlator, so that it never sees a mix of old and
+        // new names.
         ids.push(monitor.id);
         states::lock(tx, organisation, ids).await?;
         Ok(Some(Self { monitor: monitor.id, from, to: to.to_owned(), dependents }))
     }
 
-    /// Changes the references. `at.now` must be the time of the monitor's new revision.
+    /// Updates all references to the monitor. `ctx.now` must be the timestamp of the monitor's new
+    /// revision.
     pub(super) async fn follow(self, at: &mut Context<'_>, keys: &Keys) -> Result<(), Problem> {
         let (organisation, names) = (at.caller.organisation, (&*self.from, &*self.to));
         for dependent in &self.dependents {
@@ -84,10 +89,12 @@ impl Rename {
             );
             Problem::taken("name", rule)
         })?;
+
         let before = spec.depends_on.clone();
         rename_in(&mut spec.depends_on, &self.from, &self.to);
         let revision = dependent.revision + 1;
         monitors::replace(at.tx, keys, organisation, id, revision, &spec, at.now).await?;
+
         let changes =
             Diff::between(&Field::DependsOn(&before), &Field::DependsOn(&spec.depends_on));
         let act = Act { action: "changed", kind: "monitor", id: id.to_string(), name, changes };
@@ -104,6 +111,7 @@ impl Rename {
         let Some(before) = table.lock(at.tx, at.caller.organisation, found.id()).await? else {
             return Ok(());
         };
+
         let (mut row, mut names) = (before.clone(), before.suppression.matchers.monitors.clone());
         rename_in(&mut names, &self.from, &self.to);
         row.set_monitors(names, at.now);

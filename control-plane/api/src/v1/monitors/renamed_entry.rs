@@ -1,4 +1,4 @@
-//! Makes the lists of monitors follow the rename of a region or a channel.
+//! Updates monitor specifications when a region or channel that they reference is renamed.
 
 use crate::Problem;
 use crate::resource::Context;
@@ -10,11 +10,12 @@ use hyperverge_control_store::audit::{self, Act};
 use hyperverge_control_store::{monitors, states};
 use hyperverge_protocol::monitor::MonitorSpec;
 
-/// A list of names in a specification, with its field.
+/// A monitor field that holds a list of names, given as an audit field constructor and an accessor.
 pub(in crate::v1) type NameList =
     (fn(&[String]) -> Field<'_>, fn(&mut MonitorSpec) -> &mut Vec<String>);
 
-/// Gives each of the monitors `naming` a revision that has the new name in its list.
+/// Replaces `from` with `to` in the given field of each monitor in `referrers`, creating a new
+/// revision of each monitor.
 pub(in crate::v1) async fn rename_entry(
     at: &mut Context<'_>,
     keys: &Keys,
@@ -25,8 +26,10 @@ pub(in crate::v1) async fn rename_entry(
     let organisation = at.caller.organisation;
     let ids: Vec<MonitorId> = naming.iter().map(|(id, _)| *id).collect();
     let locked = monitors::lock_all(at.tx, organisation, ids.clone()).await?;
-    // The correlator waits for these locks, so it never compares an old name with a new one.
+    // Lock the monitor states to block the correlator, so that it never sees a mix of old and new
+    // names.
     states::lock(at.tx, organisation, ids).await?;
+
     for (id, name) in &locked {
         let Some(monitor) = monitors::get(at.tx, organisation, *id).await? else { continue };
         let mut spec = monitor.whole_spec(keys, organisation).map_err(|_| {
@@ -34,6 +37,7 @@ pub(in crate::v1) async fn rename_entry(
                 "the secrets of {name} cannot be decrypted; enter them again"
             ))
         })?;
+
         let before = list(&mut spec).clone();
         rename_in(list(&mut spec), from, to);
         let changes = Diff::between(&field(&before), &field(list(&mut spec).as_slice()));

@@ -19,23 +19,23 @@ use hyperverge_protocol::trace_context::TraceSeed;
 use hyperverge_protocol::wire::Outcome;
 use serde::Deserialize;
 
-/// The page and the filter of the list.
+/// Pagination and filter parameters.
 #[derive(Debug, Deserialize, utoipa::IntoParams)]
 #[serde(deny_unknown_fields)]
 #[into_params(parameter_in = Query)]
 pub(super) struct ResultsQuery {
-    /// The number of items on a page, 1 to 200.
+    /// Maximum number of items per page, from 1 to 200.
     #[param(default = 50, minimum = 1, maximum = 200)]
     limit: Option<i64>,
-    /// The `next_cursor` of the previous page. Leave it out to get the first page.
+    /// The `next_cursor` from the previous page. Omit to get the first page.
     cursor: Option<String>,
-    /// Only results from this region.
+    /// Filter by region name.
     region: Option<String>,
-    /// Only results with one of these outcomes, such as `fail` or `fail,degraded`.
+    /// Filter by a comma-separated list of outcomes, such as `fail` or `fail,degraded`.
     outcome: Option<String>,
-    /// Only results that were due at this time or later (RFC 3339).
+    /// Only include checks scheduled at or after this time (RFC 3339).
     from: Option<String>,
-    /// Only results that were due before this time (RFC 3339).
+    /// Only include checks scheduled before this time (RFC 3339).
     to: Option<String>,
 }
 
@@ -73,9 +73,9 @@ fn outcomes(list: &str) -> Result<Outcomes, Problem> {
     list.split(',').map(outcome).collect::<Result<Vec<_>, _>>().map(Outcomes::of)
 }
 
-/// Lists the results of a monitor, the newest first. This also works for a deleted monitor, as long
-/// as results are kept. With `outcome`, a page may be short or empty although older results match:
-/// follow `next_cursor` until it is null.
+/// Lists a monitor's check results, newest first. Results of deleted monitors remain available
+/// until they expire. When filtering by `outcome`, a page may be short or empty even though older
+/// results match, so keep following `next_cursor` until it is null.
 #[utoipa::path(get, path = "/monitors/{id}/results", tag = "monitors", operation_id = "list_monitor_results",
     params(("id" = Uuid, Path, description = "The monitor"), ResultsQuery),
     responses((status = 200, body = Page<types::CheckResult>)))]
@@ -89,11 +89,13 @@ pub(super) async fn results(
     let before = page.after()?.map(|key| position(&key)).transpose()?;
     let (organisation, filter) = (caller.organisation, query.filter()?);
     let limit = usize::try_from(page.limit()?).unwrap_or(0);
+
     let mut tx = api.shared.store.read().await?;
     if !monitors::existed(&mut tx, organisation, id).await? {
         return Err(Problem::not_found("monitor"));
     }
     named::region(&mut tx, organisation, filter.region).await?;
+
     let found = results::search(&mut tx, organisation, id, filter, before, limit).await?;
     let trace_url = trace_url(&mut tx, organisation, id).await?;
     Ok(Paged::continued(found.results, found.next.map(key))
@@ -123,7 +125,8 @@ fn position(key: &str) -> Result<Position, Problem> {
     read().ok_or_else(|| Problem::field("cursor", "must be the next_cursor of the previous page"))
 }
 
-/// The present `trace_url` of a monitor, so that old results follow a tracing system that moves.
+/// Loads a monitor's current `trace_url`. Old results also use the current URL, so their links keep
+/// working if the tracing backend moves.
 pub(in crate::v1) async fn trace_url(
     tx: &mut Tx,
     organisation: OrganisationId,
@@ -132,7 +135,8 @@ pub(in crate::v1) async fn trace_url(
     Ok(monitors::get(tx, organisation, id).await?.and_then(|monitor| monitor.spec.trace_url))
 }
 
-/// The result as the API shows it, with the `trace_url` of its monitor filled.
+/// Converts a stored result to an API response, building its trace link from the monitor's
+/// `trace_url` template.
 pub(in crate::v1) fn result_view(
     result: StoredResult,
     trace_url: Option<&str>,
@@ -149,7 +153,8 @@ pub(in crate::v1) fn result_view(
         agent_id: result.agent_id,
         revision: result.revision,
         slot: result.slot,
-        // Undated rows have the id of the boot here.
+        // Only expose the ID for confirmation checks, because undated rows store the agent's boot
+        // ID in this column.
         burst_id: (result.burst_index > 0).then_some(result.position.burst_id.as_uuid()),
         burst_index: result.burst_index,
         due_at: ApiTimestamp::from(result.due_us.to_millis()),

@@ -1,4 +1,4 @@
-//! Checks the references of a monitor to named secrets.
+//! Validates and resolves a monitor's references to named secrets.
 
 use crate::v1::secrets::{Used, used};
 use crate::{Api, Problem};
@@ -11,15 +11,17 @@ use hyperverge_control_core::secrets::named::{
 use hyperverge_control_store::Tx;
 use hyperverge_protocol::monitor::MonitorSpec;
 
-/// What the references of a monitor stand for.
+/// A monitor specification with its secret references resolved.
 pub(super) struct Filled {
-    /// The specification as agents get it.
+    /// The specification with secret values substituted, as sent to agents.
     pub(super) spec: MonitorSpec,
     pub(super) secrets: Vec<SecretId>,
 }
 
-/// Returns an error if the caller may not use the secrets in this way. `stored` is the monitor before
-/// the change, with its own secrets.
+/// Resolves the named secrets in `spec`, returning an error if the caller is not allowed to use
+/// them.
+///
+/// `stored` is the previous version of the monitor, including its inline secrets.
 pub(super) async fn require(
     tx: &mut Tx,
     api: &Api,
@@ -30,7 +32,7 @@ pub(super) async fn require(
     require_with(tx, api, caller, spec, (stored, &NamedSecrets::new())).await
 }
 
-/// Like [`require`]. The `given` secrets take the place of stored ones.
+/// Like [`resolve`], but secrets in `overrides` take precedence over stored secrets.
 pub(super) async fn require_with(
     tx: &mut Tx,
     api: &Api,
@@ -46,15 +48,19 @@ pub(super) async fn require_with(
     secrets.extend(
         own.into_iter().filter_map(|(_, name)| Some((name.clone(), given.get(&name)?.clone()))),
     );
+
     if !problems.is_empty() {
         return Err(Problem::invalid(problems));
     }
     if secrets.is_empty() {
         return Ok(Filled { spec: spec.clone(), secrets: ids });
     }
+
     let filled = fill_monitor(spec, &secrets).map_err(Problem::invalid)?;
     let refusal = needs_admin(spec, stored.map(|(_, spec)| spec), &secrets);
-    if let Some(problem) = refusal.filter(|_| caller.role < Role::Admin) {
+    if let Some(problem) = refusal
+        && caller.role < Role::Admin
+    {
         return Err(Problem::forbidden_field(problem));
     }
     match feasible::key_problems(&filled) {

@@ -22,7 +22,7 @@ use std::time::Duration;
 const MINUTE: TimeDelta = TimeDelta::from_mins(1);
 const HOUR: TimeDelta = TimeDelta::from_hours(1);
 const DAY_MS: TimeDelta = TimeDelta::from_days(1);
-/// The possible lengths of a step, in milliseconds.
+/// Supported intervals between chart points, in ascending order.
 const STEPS: [TimeDelta; 16] = [
     TimeDelta::from_secs(5),
     TimeDelta::from_secs(10),
@@ -42,69 +42,70 @@ const STEPS: [TimeDelta; 16] = [
     TimeDelta::from_days(7),
 ];
 
-/// The time and the size of a chart.
+/// The time range and resolution of a chart.
 #[derive(Debug, Deserialize, utoipa::IntoParams)]
 #[serde(deny_unknown_fields)]
 #[into_params(parameter_in = Query)]
 pub(super) struct SeriesQuery {
-    /// The start. The default is a day before `to`.
+    /// Start of the time range. Defaults to one day before `to`.
     from: Option<ApiTimestamp>,
-    /// The end. The default is now.
+    /// End of the time range. Defaults to the current time.
     to: Option<ApiTimestamp>,
-    /// The most points for each region, 1 to 400.
+    /// Maximum number of data points per region, from 1 to 400.
     #[param(default = 288, minimum = 1, maximum = 400)]
     points: Option<i64>,
-    /// Only results from this region.
+    /// Filter by region name.
     pub(super) region: Option<String>,
 }
 
-/// The results of a monitor in each region, in steps of time.
+/// Time series of a monitor's check results in each region.
 #[derive(Serialize, utoipa::ToSchema)]
 #[schema(as = MonitorSeries)]
 pub(super) struct SeriesView {
-    /// The length of each step.
+    /// The interval between data points.
     step: Span,
     from: ApiTimestamp,
     /// The regions, sorted by name.
     regions: Vec<RegionSeriesView>,
 }
 
-/// The results of one region.
+/// The time series for one region.
 #[derive(Serialize, utoipa::ToSchema)]
 #[schema(as = RegionSeries)]
 struct RegionSeriesView {
     region: String,
-    /// The share of checks that did not fail, from 0 to 1. Null without checks.
+    /// The fraction of checks that did not fail, from 0 to 1. Null if there were no checks.
     uptime: Option<f64>,
-    /// A point for each step, in order.
+    /// One data point per interval, in chronological order.
     points: Vec<PointView>,
 }
 
-/// The results of one step.
+/// Aggregated check results for one interval.
 #[derive(Serialize, utoipa::ToSchema)]
 #[schema(as = SeriesPoint)]
 struct PointView {
-    /// When the step begins.
+    /// The start of the interval.
     at: ApiTimestamp,
-    /// `down` if at least half of the checks failed, `degraded` if some failed or were degraded,
-    /// `up` otherwise, or `unknown` without checks.
+    /// The state during the interval: `down` if at least half of the checks failed, `degraded` if
+    /// any failed or were degraded, `unknown` if there were no checks, and `up` otherwise.
     state: RegionState,
     /// The number of checks.
     checks: u32,
     /// The number of failed checks.
     failed: u32,
-    /// The median duration of successful checks, in milliseconds.
+    /// The median response time of successful checks, in milliseconds.
     p50: Option<f64>,
-    /// The 95th percentile of the duration of successful checks, in milliseconds.
+    /// The 95th percentile response time of successful checks, in milliseconds.
     p95: Option<f64>,
-    /// The 99th percentile of the duration of successful checks, in milliseconds.
+    /// The 99th percentile response time of successful checks, in milliseconds.
     p99: Option<f64>,
     /// The median duration of each phase of successful checks.
     phases: types::Phases,
 }
 
-/// Returns latency and results for charts, by region. Durations are exact to 2 %. Steps of 6 hours
-/// and more begin at midnight, 06:00, 12:00 or 18:00 UTC.
+/// Returns per-region time series of response times and check results for charting. Response times
+/// are accurate to 2%. Intervals of 6 hours or more are aligned to 00:00, 06:00, 12:00 or 18:00
+/// UTC.
 #[utoipa::path(get, path = "/monitors/{id}/series", tag = "monitors", operation_id = "get_monitor_series",
     params(("id" = Uuid, Path, description = "The monitor"), SeriesQuery),
     responses((status = 200, body = SeriesView)))]
@@ -121,6 +122,7 @@ pub(super) async fn series(
     }
     let region = query.region.as_deref();
     named::region(&mut tx, organisation, region).await?;
+
     let now = tx.now().await?;
     let Steps { from, step, points } = query.steps(now)?;
     let mut regions = Vec::new();
@@ -134,6 +136,7 @@ pub(super) async fn series(
             points: chart.points().into_iter().map(PointView::from).collect(),
         });
     }
+
     let step = Span(step.to_std());
     Ok(Json(SeriesView { step, from: ApiTimestamp::from(from), regions }))
 }
@@ -146,22 +149,24 @@ pub(super) struct Steps {
 }
 
 impl SeriesQuery {
-    /// The shortest steps with at most the requested number of points.
+    /// Chooses the smallest step size that fits the time range into the requested number of points.
     pub(super) fn steps(&self, now: Timestamp) -> Result<Steps, Problem> {
         let most = self.points.unwrap_or(288);
         if !(1..=CHART_POINTS).contains(&most) {
             return Err(Problem::field("points", format!("must be 1 to {CHART_POINTS}")));
         }
+
         let to = self.to.map_or(now, |to| Timestamp::from(to).min(now));
         let from = self.from.map_or(to - DAY_MS, Timestamp::from);
         if from >= to {
             return Err(Problem::field("from", "must be before `to`, and before now"));
         }
+
         let steps = STEPS.into_iter().map(|step| {
             let begin = from.floor(step);
             (begin, step, (to - begin + step - TimeDelta::MILLISECOND) / step)
         });
-        // The first step may begin before `from`.
+        // Allow one extra point, because the first bucket may start before `from`.
         let found = steps.into_iter().find(|(_, _, points)| *points <= most + 1);
         let Some((from, step, points)) = found else {
             return Err(Problem::field("from", "must be nearer to `to`"));

@@ -1,4 +1,4 @@
-//! `POST /monitors/{id}/trace`: traces the route to the target from each region.
+//! `POST /monitors/{id}/trace`: runs a traceroute to the target from each region.
 
 use super::trial::{MINUTE, millis};
 use crate::caller::Editor;
@@ -16,8 +16,8 @@ use hyperverge_control_core::trace::is_by_tcp;
 use hyperverge_control_store::monitors;
 use hyperverge_control_store::traces::{self, Trace};
 
-/// Traces the route by TCP from each region to the address of its newest check, and waits for the
-/// answers. It changes no verdict.
+/// Runs a TCP traceroute from each region to the IP address used by that region's latest check, and
+/// waits for the results. The monitor's verdict is not affected.
 #[utoipa::path(post, path = "/monitors/{id}/trace", tag = "monitors", operation_id = "trace_monitor",
     params(("id" = Uuid, Path, description = "The monitor")),
     responses((status = 200, body = types::Paths),
@@ -30,7 +30,7 @@ pub(super) async fn trace(
 ) -> Result<Json<types::Paths>, Problem> {
     let request = ask(&api, caller.organisation, id).await?;
     api.shared.wake.traces.notify_one();
-    // Every order expires, so this ends.
+    // This loop terminates because every traceroute request eventually expires.
     loop {
         let mut tx = api.shared.store.read().await?;
         let now = tx.now().await?;
@@ -45,7 +45,7 @@ pub(super) async fn trace(
     }
 }
 
-/// Stores a trace for each region. Returns the id and the time of the request.
+/// Queues a traceroute from each region. Returns the request's ID and timestamp.
 async fn ask(
     api: &Api,
     organisation: OrganisationId,
@@ -60,10 +60,12 @@ async fn ask(
     if !spec.enabled {
         return Err(Problem::conflict("the monitor is paused, so no agent checks it"));
     }
+
     let (request_id, now) = (clock::new_id(), tx.now().await?);
     if traces::requests(&mut tx, organisation, now - millis(MINUTE)).await? >= TRACES_A_MINUTE {
         return Err(Problem::too_many_requests(MINUTE / 4));
     }
+
     let Some(sources) = traces::sources(&mut tx, organisation, vec![id]).await?.remove(&id) else {
         return Err(Problem::conflict(
             "no region has checked the monitor since its last change, so its address is unknown",

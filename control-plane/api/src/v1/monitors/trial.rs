@@ -1,7 +1,7 @@
-//! `POST /checks`: makes one check from each region, without a saved monitor.
+//! `POST /checks`: runs a one-off check from each region without saving a monitor.
 //!
-//! A scheduler signs the order, and the gateway with the agent's session sends it. So every process
-//! with an API can reach every agent.
+//! A scheduler signs the request, and the gateway that holds the agent's session forwards it. This
+//! lets any API process reach any agent.
 
 use super::asked::{Asked, LINES, absent, takes_lines};
 use super::preview::{PreviewQuery, PreviewReader};
@@ -31,13 +31,14 @@ use std::time::Duration;
 
 pub(super) const MINUTE: Duration = Duration::from_secs(60);
 
-/// Makes one check from each region, without a saved monitor. Stores nothing, and notifies nobody.
+/// Runs a one-off check from each region without saving a monitor. No results are stored and no
+/// notifications are sent.
 ///
-/// With the `id` of a monitor, `__redacted__` stands for the secrets of that monitor, as in
-/// `PUT /monitors/{id}`.
+/// If the body includes the `id` of an existing monitor, `__redacted__` placeholders use that
+/// monitor's secrets, as in `PUT /monitors/{id}`.
 ///
-/// With `Accept: application/x-ndjson`, the answer has a line for each region that answers. Each
-/// line has all answers so far. The last line is the whole answer.
+/// With `Accept: application/x-ndjson`, a line is streamed each time a region responds. Each line
+/// contains all results so far, so the last line is the complete response.
 #[utoipa::path(post, path = "/checks", tag = "monitors", operation_id = "check_now",
     params(PreviewQuery), request_body = MonitorSpec, responses((status = 200, body = types::Check)))]
 pub(super) async fn check(
@@ -56,20 +57,24 @@ pub(super) async fn check(
         None => None,
     };
     let stored = stored.and_then(|monitor| monitor.whole_spec(keys, organisation).ok());
+
     let sent = draft.value.clone();
     let draft = judge(draft, stored.as_ref());
     let spec = references::require(&mut tx, organisation, draft, None).await?;
     let spec =
         secrets::require(&mut tx, &api, caller, &spec, copied.zip(stored.as_ref())).await?.spec;
-    // Stored and named secrets are all that is put in.
+    // The specifications differ only if stored or named secrets were substituted. In that case,
+    // only admins may see response bodies.
     let shows_bodies = spec == sent || caller.role >= Role::Admin;
     if spec.kind == Kind::Heartbeat {
         return Err(Problem::field("kind", "must not be heartbeat: agents do not check jobs"));
     }
+
     let (now, minute) = (tx.now().await?, millis(MINUTE));
     if trials::recent(&mut tx, organisation, caller.user, now - minute).await? >= TRIALS_A_MINUTE {
         return Err(Problem::too_many_requests(MINUTE / 4));
     }
+
     let fleet = assignments::fleet(&mut tx, organisation).await?;
     let (agents, missing) = choose(&fleet, &spec);
     let wait = spec.timeout().0 + TRIAL_GRACE;
@@ -88,6 +93,7 @@ pub(super) async fn check(
     trials::ask(&mut tx, keys, &new, &agents).await?;
     tx.commit().await?;
     api.shared.wake.trials.notify_one();
+
     let (quorum, began) = (spec.policy.quorum, clock::monotonic());
     let by_line = takes_lines(&headers);
     let preview =
@@ -109,8 +115,8 @@ pub(super) async fn check(
     Ok(Json(asked.all().await?).into_response())
 }
 
-/// Chooses an agent for each region of the monitor. Also returns the regions without a suitable
-/// agent.
+/// Selects an agent in each of the monitor's regions. Returns `(region, agent ID)` pairs, and the
+/// regions that have no suitable agent.
 pub(super) fn choose(
     fleet: &Fleet,
     spec: &MonitorSpec,
@@ -120,18 +126,20 @@ pub(super) fn choose(
     let known = fleet.regions.iter().filter(|region| monitor.runs_in(region));
     let named = spec.regions.iter().filter(|_| !spec.every_region());
     let regions: BTreeSet<&String> = known.map(|region| &region.name).chain(named).collect();
+
     for name in regions {
         let region = fleet.regions.iter().find(|region| region.name == *name);
         let online = fleet.agents.iter().filter(|agent| {
             region.is_some_and(|region| region.id == agent.region_id) && agent.is_online()
         });
-        // Prefer agents that lack nothing and are not distrusted.
+        // Prefer trusted agents that have all required capabilities.
         let judged = online.map(|agent| {
             let can: BTreeSet<String> = agent.capabilities.iter().cloned().collect();
             let lacks = monitor.lacking(&can).next().map(ToOwned::to_owned);
             let is_old = !can.contains(TRIAL_CAPABILITY);
             (lacks.or_else(|| is_old.then(|| TRIAL_CAPABILITY.to_owned())), agent.distrusted, agent)
         });
+
         match judged.min_by_key(|(lacks, discredited, _)| (lacks.clone(), *discredited)) {
             Some((None, _, agent)) => agents.push((name.clone(), agent.id.clone())),
             Some((Some(word), ..)) if word == TRIAL_CAPABILITY => {

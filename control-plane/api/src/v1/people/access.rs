@@ -1,4 +1,4 @@
-//! `GET /people/{id}/access`: what ends when a person is removed.
+//! `GET /people/{id}/access`: lists the credentials that would be revoked by removing a user.
 
 use crate::caller::Admin;
 use crate::from_stored::FromStored;
@@ -12,7 +12,7 @@ use hyperverge_control_core::ids::UserId;
 use hyperverge_control_store::access::{self, Issued};
 use hyperverge_control_store::{self as store, login_sessions, users};
 
-/// Lists what ends when you remove a person.
+/// Lists the sessions, tokens and invitations that would be revoked by removing a user.
 #[utoipa::path(get, path = "/people/{id}/access", tag = "people", operation_id = "get_access_of_person",
     params(("id" = Uuid, Path, description = "The person")), responses((status = 200, body = types::PersonAccess)))]
 pub(super) async fn access(

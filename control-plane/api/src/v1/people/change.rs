@@ -1,4 +1,4 @@
-//! `PATCH /people/{id}`: changes the role of a person.
+//! `PATCH /people/{id}`: changes a user's role.
 
 use super::{governed, require_another_owner};
 use crate::caller::Admin;
@@ -11,8 +11,8 @@ use hyperverge_control_core::ids::UserId;
 use hyperverge_control_core::people::Role;
 use hyperverge_control_store::{access, audit, identities};
 
-/// Changes the role of a person. They must sign in again. Their API tokens get no higher role, and
-/// what they could not issue with the new role ends.
+/// Changes a user's role and signs them out. Their API tokens are capped at the new role, and any
+/// credentials that the new role could not have issued are revoked.
 #[utoipa::path(patch, path = "/people/{id}", tag = "people", operation_id = "change_person",
     params(("id" = Uuid, Path, description = "The person")),
     request_body = types::PersonChange, responses((status = 204)))]
@@ -29,11 +29,12 @@ pub(super) async fn change(
     if user.role == role {
         return Ok(StatusCode::NO_CONTENT);
     }
+
     require_another_owner(&mut tx, &user).await?;
     access::change_role(&mut tx, &user, role).await?;
     identities::note_role_by_admin(&mut tx, (user.organisation, id)).await?;
     if role == Role::Owner {
-        // The provider cannot suspend an owner, so that there is always one who has access.
+        // Lift any SSO suspension. Owners can't be suspended, so that someone always has access.
         access::resume(&mut tx, &user).await?;
     }
     audit::role_change(&mut tx, &(&caller).into(), &user, role).await?;

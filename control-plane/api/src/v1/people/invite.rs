@@ -16,8 +16,8 @@ use hyperverge_control_store::audit::{self, Act, Diff, Field};
 use hyperverge_control_store::links::{self, INVITATION, Link};
 use hyperverge_control_store::{accounts, organisations, users};
 
-/// Invites a person by mail, and returns the link, which works for a week. If you invite them
-/// again, only the new link works.
+/// Invites a user by email and returns the invitation link, which is valid for one week. Inviting
+/// the same address again invalidates the previous link.
 #[utoipa::path(post, path = "/people", tag = "people", operation_id = "invite_person",
     request_body = types::NewPerson, responses((status = 201, body = types::Invitation)))]
 pub(super) async fn invite(
@@ -31,6 +31,7 @@ pub(super) async fn invite(
     let mut tx = api.shared.store.begin().await?;
     Grantor::lock(&mut tx, &caller).await?.require_at_most(role)?;
     let now = tx.now().await?;
+
     if users::by_email(&mut tx, &email).await?.is_some() {
         return Err(Problem::taken("email", "already has an account"));
     }
@@ -38,6 +39,7 @@ pub(super) async fn invite(
     if accounts::count(&mut tx, organisation).await? + open >= PEOPLE {
         return Err(Problem::conflict(format!("an organisation may have at most {PEOPLE} people")));
     }
+
     let (token, hash) = opaque::LINK.mint(&mut hyperverge_control_base::clock::rng());
     let link = Link {
         organisation_id: organisation,
@@ -51,6 +53,7 @@ pub(super) async fn invite(
     let changes = Diff::added(&Field::Role(role));
     let act = Act { action: "invited", kind: "person", id: String::new(), name: &email, changes };
     audit::record(&mut tx, &caller, act).await?;
+
     let name = organisations::name(&mut tx, organisation).await?.unwrap_or_default();
     let inviter = links::author(&mut tx, &link).await?.unwrap_or_else(|| "An admin".to_owned());
     let settings = api.shared.settings();
@@ -59,6 +62,7 @@ pub(super) async fn invite(
         false => "sign in with the account of your company",
     };
     tx.commit().await?;
+
     let path = format!("/ui/join#{token}");
     let lead = format!(
         "{inviter} has invited you to the organisation {name} in HyperVerge, which checks services from \
@@ -70,6 +74,7 @@ pub(super) async fn invite(
         .await
         .err()
         .map(|error| error.to_string());
+
     let base = settings.server.public_url.trim_end_matches('/');
     let invitation = types::Invitation {
         email,
@@ -82,7 +87,7 @@ pub(super) async fn invite(
     Ok((StatusCode::CREATED, Json(invitation)))
 }
 
-/// Withdraws an invitation.
+/// Revokes a pending invitation.
 #[utoipa::path(delete, path = "/people/invitations/{email}", tag = "people", operation_id = "withdraw_invitation",
     params(("email" = String, Path, description = "The invited e-mail address")), responses((status = 204)))]
 pub(super) async fn withdraw(

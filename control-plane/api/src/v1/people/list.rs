@@ -14,7 +14,7 @@ use hyperverge_control_store::identities::{self, Identity};
 use hyperverge_control_store::links::{self, Link};
 use std::collections::BTreeMap;
 
-/// Lists the people of the organisation, sorted by e-mail address, and open invitations.
+/// Lists the organisation's users, sorted by email address, and its pending invitations.
 #[utoipa::path(get, path = "/people", tag = "people", operation_id = "list_people",
     responses((status = 200, body = types::People)))]
 pub(super) async fn list(
@@ -28,6 +28,7 @@ pub(super) async fn list(
     let linked = identities::all(&mut tx, &oidc.issuer, organisation).await?;
     let mut linked: BTreeMap<UserId, Identity> =
         linked.into_iter().map(|one| (one.user_id, one)).collect();
+
     let member = |account: Account| {
         let identity = linked.remove(&account.user.id);
         let confirmed_at = identity.as_ref().and_then(|identity| identity.confirmed_at);
@@ -52,6 +53,7 @@ pub(super) async fn list(
             confirmed_at: confirmed_at.map(ApiTimestamp::from),
         }
     };
+
     let items = accounts::all(&mut tx, organisation).await?.into_iter().map(member).collect();
     let invited = links::invitations(&mut tx, organisation, now).await?;
     Ok(Json(types::People {

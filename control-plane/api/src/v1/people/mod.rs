@@ -1,4 +1,4 @@
-//! The people of an organisation, with their roles.
+//! Endpoints for managing an organisation's users and their roles.
 
 mod access;
 mod change;
@@ -28,16 +28,16 @@ pub(super) fn router() -> OpenApiRouter<Api> {
         .routes(routes!(provider::link, provider::unlink))
 }
 
-/// An admin as they stand while the organisation is locked.
+/// An admin whose role has been verified while holding the organisation lock.
 pub(super) struct Grantor {
-    /// The caller, or the person of the caller's API token.
+    /// The calling user, or the token's owner if the request uses an API token.
     pub(super) person: UserId,
     role: Role,
 }
 
 impl Grantor {
-    /// Locks the organisation, and reads the caller's role again. So a request that began before a
-    /// demotion cannot grant anything after it.
+    /// Locks the organisation and reloads the caller's role, so that an in-flight request can't
+    /// grant access after the caller has been demoted.
     pub(super) async fn lock(tx: &mut Tx, caller: &Caller) -> Result<Self, Problem> {
         let organisation = caller.organisation;
         organisations::lock(tx, organisation).await?;
@@ -54,7 +54,7 @@ impl Grantor {
         Ok(Self { person, role })
     }
 
-    /// Returns an error if the caller would give a higher role than their own.
+    /// Returns an error if `role` is higher than the caller's own role.
     pub(super) fn require_at_most(&self, role: Role) -> Result<(), Problem> {
         if role <= self.role {
             return Ok(());
@@ -63,7 +63,7 @@ impl Grantor {
         Err(Problem::field("role", rule))
     }
 
-    /// Returns an error if a person or token with `role` stands above the caller.
+    /// Returns an error if a user or token with `role` outranks the caller.
     pub(super) fn require_to_govern(&self, role: Role) -> Result<(), Problem> {
         if role <= self.role {
             return Ok(());
@@ -73,8 +73,9 @@ impl Grantor {
     }
 }
 
-/// Finds a person whom the caller may change. Locks the organisation, so that it always has an
-/// owner.
+/// Loads a user, checking that the caller is allowed to manage them.
+///
+/// Locks the organisation, so that concurrent changes can't leave it without an owner.
 async fn governed(tx: &mut Tx, caller: &Caller, id: UserId) -> Result<(Grantor, User), Problem> {
     let grantor = Grantor::lock(tx, caller).await?;
     let user = users::get(tx, caller.organisation, id).await?;
@@ -83,8 +84,8 @@ async fn governed(tx: &mut Tx, caller: &Caller, id: UserId) -> Result<(Grantor, 
     Ok((grantor, user))
 }
 
-/// Like [`governed`], but not the caller's own account: a change of how it signs in needs its
-/// password.
+/// Like [`load_managed_user`], but rejects the caller's own account, because users must enter their
+/// password to change their own sign-in methods.
 async fn governed_other(tx: &mut Tx, caller: &Caller, id: UserId) -> Result<User, Problem> {
     let (grantor, user) = governed(tx, caller, id).await?;
     match grantor.person == id {

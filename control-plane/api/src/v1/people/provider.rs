@@ -1,4 +1,4 @@
-//! `PUT` and `DELETE /people/{id}/provider`: an admin links an account to the sign-in provider.
+//! `PUT` and `DELETE /people/{id}/provider`: lets admins link and unlink a user's SSO identity.
 
 use super::governed_other;
 use crate::caller::Admin;
@@ -14,7 +14,7 @@ use hyperverge_control_services::auth::{methods, oidc};
 use hyperverge_control_services::notify::send_account_mail_later;
 use hyperverge_control_store::{Tx, access, audit, identities};
 
-/// Links a person to their account at the sign-in provider. They get a mail.
+/// Links a user to their identity at the SSO provider, and notifies them by email.
 #[utoipa::path(put, path = "/people/{id}/provider", tag = "people", operation_id = "link_person",
     params(("id" = Uuid, Path, description = "The person")), request_body = types::ProviderAccount,
     responses((status = 204), (status = 409, description = "The organisation has no provider")))]
@@ -36,8 +36,8 @@ pub(super) async fn link(
     Ok(StatusCode::NO_CONTENT)
 }
 
-/// Makes a linked account a local one, with its present role. Its sessions end, and so does a
-/// suspension.
+/// Unlinks a user from the SSO provider, leaving a local account with the same role. The user's
+/// sessions are revoked, and any suspension is lifted.
 #[utoipa::path(delete, path = "/people/{id}/provider", tag = "people", operation_id = "unlink_person",
     params(("id" = Uuid, Path, description = "The person")),
     responses((status = 204), (status = 409, description = "The person is not linked")))]
@@ -59,7 +59,7 @@ pub(super) async fn unlink(
     Ok(StatusCode::NO_CONTENT)
 }
 
-/// Returns an error unless the provider serves the caller's organisation.
+/// Returns an error unless SSO is configured for the caller's organisation.
 pub(in crate::v1) async fn require_provider(
     tx: &mut Tx,
     settings: &OidcSettings,

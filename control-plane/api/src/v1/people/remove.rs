@@ -9,8 +9,8 @@ use http::StatusCode;
 use hyperverge_control_core::ids::UserId;
 use hyperverge_control_store::{access, audit};
 
-/// Removes a person. All that `GET /people/{id}/access` lists ends at once, because they may have a
-/// copy.
+/// Removes a user. All credentials listed by `GET /people/{id}/access` are revoked immediately,
+/// because the user may have kept copies.
 #[utoipa::path(delete, path = "/people/{id}", tag = "people", operation_id = "remove_person",
     params(("id" = Uuid, Path, description = "The person")), responses((status = 204)))]
 pub(super) async fn remove(

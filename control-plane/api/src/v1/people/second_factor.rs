@@ -10,7 +10,8 @@ use hyperverge_control_core::ids::UserId;
 use hyperverge_control_services::notify::{AccountMail, send_account_mail_later};
 use hyperverge_control_store::{access, accounts, audit, second_factors};
 
-/// Removes the second factor of a person who lost it. Their sessions end, and they get a mail.
+/// Resets two-factor authentication for a user who has lost their authenticator. The user is signed
+/// out of all sessions and notified by email.
 #[utoipa::path(delete, path = "/people/{id}/second-factor", tag = "people", operation_id = "reset_second_factor",
     params(("id" = Uuid, Path, description = "The person")),
     responses((status = 204), (status = 409, description = "The person has no second factor")))]
@@ -25,11 +26,13 @@ pub(super) async fn reset(
     if !account.is_some_and(|account| account.has_second_factor) {
         return Err(Problem::conflict("this person has no second factor"));
     }
+
     second_factors::remove(&mut tx, user.organisation, id).await?;
     access::end_sessions(&mut tx, &user, None).await?;
     audit::note(&mut tx, &caller, "reset the second factor of", ("person", id, &user.email))
         .await?;
     tx.commit().await?;
+
     let what = "An admin removed the second factor of your account. Sign in with your password, and \
                 set up a new one under Settings.";
     let mail =

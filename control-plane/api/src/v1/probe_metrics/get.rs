@@ -1,4 +1,4 @@
-//! `GET /metrics/probes`: returns the newest results in the form of `blackbox_exporter`.
+//! `GET /metrics/probes`: exports the latest check results in the `blackbox_exporter` format.
 
 use super::scraper::Scraper;
 use crate::limits::{PROBE_SCRAPES, SCRAPED_MONITORS};
@@ -21,15 +21,15 @@ use std::convert::Infallible;
 use std::time::Duration;
 use tokio::sync::Semaphore;
 
-/// How many scrapes are answered at the same time. Others wait.
+/// Limits the number of concurrent scrapes. Additional scrapes wait for a permit.
 static PLACES: Semaphore = Semaphore::const_new(PROBE_SCRAPES);
 
-/// Returns the newest result of each monitor and region for Prometheus, with the metric names of
-/// `blackbox_exporter`. A region without a recent result has no series. Further series have the
-/// labels of monitors, and the objectives.
+/// Returns Prometheus metrics for each monitor's latest result in each region, using the same
+/// metric names as `blackbox_exporter`. Regions without a recent result are omitted. Additional
+/// series expose monitor labels and SLOs.
 ///
-/// Prometheus can sign in with an API token, or with HTTP basic authentication (e-mail and
-/// password).
+/// Prometheus can authenticate with an API token, or with an email address and password using HTTP
+/// basic authentication.
 #[utoipa::path(get, path = "/metrics/probes", tag = "monitors", operation_id = "get_probe_metrics",
     responses((status = 200, body = String, content_type = "text/plain")))]
 pub(super) async fn get(
@@ -40,14 +40,14 @@ pub(super) async fn get(
     let (readings, gauges) = readings(&api, organisation).await?;
     let parts = stream::iter(exposition(readings).chain(gauges.into_iter().map(|it| it.text))).map(
         move |part| {
-            // The next scrape can start when this answer is sent or cancelled.
+            // Hold the permit until the response has been fully sent or cancelled.
             let _held = &place;
             Ok::<_, Infallible>(part)
         },
     );
     let headers = [
         (CONTENT_TYPE, "text/plain; version=0.0.4; charset=utf-8"),
-        // A tag would need the whole answer in memory.
+        // Disable caching, because computing an ETag would require buffering the whole response.
         (CACHE_CONTROL, "no-store"),
     ];
     Ok((headers, Body::from_stream(parts)).into_response())
@@ -61,6 +61,7 @@ async fn readings(
     let now = tx.now().await?;
     let (mut readings, mut after) = (Vec::new(), String::new());
     let mut info = Gauge::new("probe_monitor_info", "An enabled monitor, with its labels.");
+
     loop {
         let page = monitors::page(&mut tx, organisation, &after, SCRAPED_MONITORS).await?;
         let Some(last) = page.last() else { break };
@@ -68,6 +69,7 @@ async fn readings(
         let ids: Vec<MonitorId> = page.iter().map(|monitor| monitor.id).collect();
         let mut recent = states::recent(&mut tx, organisation, &ids).await?;
         let results = results::current(&mut tx, organisation, ids).await?;
+
         for monitor in page.iter().filter(|monitor| monitor.spec.enabled) {
             let own = [("monitor", &*monitor.spec.name), ("kind", monitor.spec.kind.as_str())];
             info.add_info(&own, &monitor.spec.labels);
@@ -85,12 +87,13 @@ async fn readings(
             }));
         }
     }
+
     let mut gauges = super::objectives::gauges(&mut tx, organisation, now).await?;
     gauges.push(info);
     Ok((readings, gauges))
 }
 
-/// Converts a result to metrics. `None` if it is too old.
+/// Converts a check result to metric values. Returns `None` if the result is stale.
 fn reading(
     monitor: &Monitor,
     result: &CurrentResult,
@@ -102,6 +105,7 @@ fn reading(
     {
         return None;
     }
+
     let took =
         result.ended_us.saturating_since(result.started_us).as_micros().max(0).unsigned_abs();
     let details = result.details.as_deref().and_then(|bytes| wire::Details::decode(bytes).ok());

@@ -1,4 +1,4 @@
-//! Metrics of monitors for Prometheus.
+//! Exports monitor results as Prometheus metrics.
 
 mod get;
 mod objectives;

@@ -1,4 +1,4 @@
-//! The series of objectives.
+//! Prometheus metrics for SLOs.
 
 use hyperverge_api_types::ErrorBudget;
 use hyperverge_control_core::ids::OrganisationId;
@@ -17,7 +17,8 @@ const BUDGET_GAUGES: [(&str, &str, Figure); 3] = [
     }),
 ];
 
-/// An objective without data has only its target and its info series.
+/// Builds the gauges for an organisation's SLOs. SLOs without data only export the target and info
+/// series.
 pub(super) async fn gauges(
     tx: &mut Tx,
     organisation: OrganisationId,
@@ -30,6 +31,7 @@ pub(super) async fn gauges(
     let mut target = Gauge::new("probe_objective_target_ratio", "Share of time that must be good.");
     let mut burn = Gauge::new("probe_objective_burn_rate", "At 1, the error budget lasts exactly.");
     let mut budget = BUDGET_GAUGES.map(|(name, help, figure)| (Gauge::new(name, help), figure));
+
     for StoredObjective { id, spec, .. } in &all {
         let own = ("objective", spec.name.as_str());
         let kind = if spec.latency.is_some() { "latency" } else { "availability" };
@@ -43,5 +45,6 @@ pub(super) async fn gauges(
             rate.inspect(|rate| burn.add(&[own, ("window", window)], *rate));
         }
     }
+
     Ok([info, target, burn].into_iter().chain(budget.map(|(gauge, _)| gauge)).collect())
 }

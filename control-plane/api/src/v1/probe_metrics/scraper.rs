@@ -1,5 +1,5 @@
-//! Signs in Prometheus. It can send its password with each scrape, because access tokens expire
-//! after minutes.
+//! Authenticates Prometheus scrapes. Basic authentication is supported because access tokens expire
+//! within minutes.
 
 use crate::caller::Viewer;
 use crate::client::ClientNetwork;
@@ -13,7 +13,8 @@ use hyperverge_control_core::ids::OrganisationId;
 use hyperverge_control_core::people::email;
 use hyperverge_control_store::users::{self, User};
 
-/// The organisation of a caller with a token or with HTTP basic authentication.
+/// Extracts the caller's organisation ID, authenticating with either a token or HTTP basic
+/// authentication.
 #[derive(Debug, Clone, Copy)]
 pub(super) struct Scraper(pub(super) OrganisationId);
 
@@ -26,12 +27,12 @@ impl FromRequestParts<Api> for Scraper {
             return Ok(Self(caller.organisation));
         };
         let Ok(ClientNetwork(network)) = ClientNetwork::from_request_parts(parts, api).await;
-        // Every role may read.
+        // No role check is needed, because all roles can read metrics.
         Ok(Self(sign_in(api, network, credentials).await?.organisation))
     }
 }
 
-/// Checks the password, unless it was correct a moment ago.
+/// Authenticates a user, skipping password verification if the same password was recently accepted.
 async fn sign_in(api: &Api, network: Network, credentials: Credentials) -> Result<User, Problem> {
     let email = email::normalise(&credentials.email).unwrap_or_default();
     let mut tx = api.shared.store.read().await?;
@@ -41,6 +42,7 @@ async fn sign_in(api: &Api, network: Network, credentials: Credentials) -> Resul
         None => true,
     };
     drop(tx);
+
     let now = hyperverge_control_base::clock::monotonic();
     let (user, stored) = known.unzip();
     let recent = &api.recent_passwords;
@@ -51,12 +53,13 @@ async fn sign_in(api: &Api, network: Network, credentials: Credentials) -> Resul
     {
         return Ok(user);
     }
+
     let user = recognise(api, &api.scrapes, network, credentials).await?;
     digest.into_iter().for_each(|digest| recent.add(digest, now));
     Ok(user)
 }
 
-/// Reads the credentials of HTTP basic authentication (RFC 7617).
+/// Parses HTTP basic authentication credentials (RFC 7617).
 fn basic(parts: &Parts) -> Option<Credentials> {
     let (email, password) = crate::credentials::basic(&parts.headers)?;
     Some(Credentials { email, password, cookie: false, code: None, setup_code: None })

@@ -18,11 +18,11 @@ use serde::Deserialize;
 #[derive(Deserialize, utoipa::ToSchema)]
 #[serde(deny_unknown_fields)]
 pub(super) struct NewRegion {
-    /// Letters, digits and hyphens, at most 63 characters. Unique in the organisation.
+    /// A name of up to 63 letters, digits and hyphens. Must be unique within the organisation.
     #[schema(value_type = inputs::Slug, example = "eu-west")]
     #[serde(deserialize_with = "slugs")]
     name: String,
-    /// A private region checks only monitors that name it.
+    /// Whether the region is private. Private regions only run monitors that list them explicitly.
     private: Option<bool>,
 }
 
@@ -40,6 +40,7 @@ pub(super) async fn create(
     if !is_slug(&name) {
         return Err(Problem::field("name", NAME_RULE));
     }
+
     let mut create = match Create::begin(&api, caller, request, &body.0).await? {
         Begun::Fresh(create) => create,
         Begun::Replayed(response) => return Ok(response),
@@ -49,6 +50,7 @@ pub(super) async fn create(
     if regions::count(tx, organisation).await? >= limits::REGIONS_PER_ORGANISATION {
         return Err(Problem::conflict("an organisation may have at most 256 regions"));
     }
+
     let id = hyperverge_control_base::clock::new_id();
     let mut region = regions::ensure(tx, organisation, id, &name, now)
         .await?
@@ -64,6 +66,7 @@ pub(super) async fn create(
         regions::set_private(tx, organisation, region.id, private, now).await?;
         region.is_private = private;
     }
+
     let response = create.finish(&api, &types::Region::from_stored(region)).await?;
     api.shared.wake.planner.notify_one();
     Ok(response)

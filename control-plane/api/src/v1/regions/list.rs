@@ -9,7 +9,7 @@ use axum::extract::State;
 use hyperverge_api_types as types;
 use hyperverge_control_store::regions;
 
-/// Lists regions, sorted by name, without retired ones.
+/// Lists regions, sorted by name. Retired regions are excluded.
 #[utoipa::path(get, path = "/regions", tag = "fleet", operation_id = "list_regions",
     params(PageQuery), responses((status = 200, body = Page<types::Region>)))]
 pub(super) async fn list(

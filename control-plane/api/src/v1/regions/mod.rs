@@ -1,4 +1,4 @@
-//! Regions, from which agents check.
+//! Endpoints for managing the regions that agents run checks from.
 
 mod create;
 mod list;

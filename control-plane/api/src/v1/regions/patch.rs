@@ -18,7 +18,7 @@ use hyperverge_protocol::names::{NAME_RULE, is_slug};
 
 const REGIONS: NameList = (|names| Field::Regions(names), |spec| &mut spec.regions);
 
-/// Renames a region, or makes it private or public. Its agents and its history stay.
+/// Renames a region, or makes it private or public. The region keeps its agents and history.
 #[utoipa::path(patch, path = "/regions/{id}", tag = "fleet", operation_id = "change_region",
     params(("id" = Uuid, Path, description = "The region")),
     request_body = types::RegionPatch, responses((status = 200, body = types::Region)))]
@@ -32,6 +32,7 @@ pub(super) async fn patch(
     if name.as_deref().is_some_and(|name| !is_slug(name)) {
         return Err(Problem::field("name", NAME_RULE));
     }
+
     let organisation = caller.organisation;
     let mut tx = api.shared.store.begin().await?;
     let before = regions::lock(&mut tx, organisation, id).await?;
@@ -45,6 +46,7 @@ pub(super) async fn patch(
     if after == before {
         return Ok(Json(FromStored::from_stored(after)));
     }
+
     let now = tx.now().await?;
     regions::set_private(&mut tx, organisation, id, after.is_private, now).await?;
     if after.name != before.name {
@@ -62,6 +64,7 @@ pub(super) async fn patch(
             .await?;
         regions::rename(&mut tx, organisation, &before, &after.name, now).await?;
     }
+
     let [old, new] = [&before, &after]
         .map(|region| [Field::Name(&region.name), Field::Private(region.is_private)]);
     let changes = Diff::between(&old, &new);

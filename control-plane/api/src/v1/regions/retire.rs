@@ -8,11 +8,11 @@ use http::StatusCode;
 use hyperverge_control_core::ids::RegionId;
 use hyperverge_control_store::{audit, monitors, regions};
 
-/// How many monitors the error names.
+/// Maximum number of monitor names listed in an error message.
 const NAMED: usize = 5;
 
-/// Retires a region. Refused while it has agents, or a monitor names it. Its results stay. To
-/// restore it, create a region with the same name.
+/// Retires a region, keeping its check results. Fails if the region has agents or is referenced by
+/// a monitor. To restore a retired region, create a region with the same name.
 #[utoipa::path(delete, path = "/regions/{id}", tag = "fleet", operation_id = "retire_region",
     params(("id" = Uuid, Path, description = "The region")), responses((status = 204)))]
 pub(super) async fn retire(
@@ -30,11 +30,13 @@ pub(super) async fn retire(
         let agents = region.agents;
         return Err(Problem::conflict(format!("it has {agents} agents; revoke them first")));
     }
+
     let naming = monitors::naming_region(&mut tx, organisation, &region.name).await?;
     let naming: Vec<String> = naming.into_iter().take(NAMED).map(|(_, name)| name).collect();
     if !naming.is_empty() {
         return Err(Problem::conflict(format!("monitors name it: {}", naming.join(", "))));
     }
+
     let now = tx.now().await?;
     regions::set_retired(&mut tx, organisation, id, Some(now)).await?;
     audit::note(&mut tx, &caller, "retired", ("region", id, &region.name)).await?;

@@ -19,8 +19,9 @@ pub(super) fn router() -> OpenApiRouter<Api> {
     OpenApiRouter::default().routes(routes!(report))
 }
 
-/// Returns uptime, objectives, durations and outages of a period, by monitor, label and region.
-/// Without parameters, it is the last calendar month of all monitors, also of deleted ones.
+/// Returns a report of uptime, SLOs, response times and outages, broken down by monitor, label and
+/// region. By default, the report covers the previous calendar month and all monitors, including
+/// deleted monitors.
 #[utoipa::path(get, path = "/reports", tag = "reports", operation_id = "get_report", params(ReportQuery),
     responses((status = 200, content((Report = "application/json"), (String = "text/html"), (String = "text/csv")))))]
 async fn report(
@@ -35,6 +36,7 @@ async fn report(
         return Err(Problem::field("monitor", rule));
     }
     drop(tx);
+
     let report = match reports::build(&api.shared.store, caller.organisation, &request).await {
         Ok(report) => report,
         Err(ReportError::Store(error)) => return Err(error.into()),

@@ -1,4 +1,4 @@
-//! The parameters of a report.
+//! Parses and validates the query parameters for `GET /reports`.
 
 use crate::Problem;
 use crate::limits::{REPORT_RECENT_MONITORS, UPTIME_DAYS};
@@ -17,32 +17,35 @@ use std::ops::Range;
 
 const DAY_MS: TimeDelta = TimeDelta::from_days(1);
 
-/// The period, the monitors and the form of a report.
+/// The time range, monitors and output format of a report.
 #[derive(Debug, Deserialize, utoipa::IntoParams)]
 #[serde(deny_unknown_fields)]
 #[into_params(parameter_in = Query)]
 pub(super) struct ReportQuery {
-    /// A calendar month, such as `2026-03`, in place of `from` and `to`.
+    /// A calendar month, such as `2026-03`. Use instead of `from` and `to`.
     month: Option<String>,
-    /// The start, such as `2026-03-01`. A time without an offset is in `time_zone`.
+    /// Start of the period, such as `2026-03-01`. Times without a UTC offset are interpreted in
+    /// `time_zone`.
     from: Option<String>,
-    /// The first moment that is left out, such as `2026-04-01`. The default is now.
+    /// End of the period (exclusive), such as `2026-04-01`. Defaults to the current time.
     to: Option<String>,
-    /// Such as `Europe/Berlin`. The default is UTC.
+    /// The report's time zone, such as `Europe/Berlin`. Defaults to UTC.
     time_zone: Option<String>,
-    /// The names of monitors, separated by commas.
+    /// A comma-separated list of monitor names.
     monitor: Option<String>,
-    /// Labels such as `team:payments`, separated by commas. A monitor counts while it had them all.
+    /// A comma-separated list of labels, such as `team:payments`. A monitor is included for the
+    /// periods in which it had all of the labels.
     label: Option<String>,
-    /// The label by whose values monitors are grouped. The default is the labels with few values.
+    /// The label to group monitors by. By default, monitors are grouped by labels that have few
+    /// distinct values.
     group_by: Option<String>,
-    /// The heading.
+    /// The report's title.
     title: Option<String>,
-    /// `true` leaves out targets and internal names, so that the report can go to a customer.
+    /// If `true`, omits targets and internal names so that the report can be shared with customers.
     public: Option<bool>,
-    /// `json` (the default), `html` or `csv`.
+    /// The output format: `json` (default), `html` or `csv`.
     format: Option<String>,
-    /// The rows of a CSV file: `monitors` (the default), `labels`, `regions`, `objectives`,
+    /// The table to export as CSV: `monitors` (default), `labels`, `regions`, `objectives`,
     /// `outages` or `corrections`.
     table: Option<String>,
 }
@@ -68,8 +71,8 @@ impl ReportQuery {
     }
 
     pub(super) fn request(&self, now: Timestamp) -> Result<ReportRequest, Problem> {
-        let text = |text: &Option<String>| {
-            text.as_deref().map(str::trim).filter(|it| !it.is_empty()).map(str::to_owned)
+        let non_empty = |param: &Option<String>| {
+            param.as_deref().map(str::trim).filter(|value| !value.is_empty()).map(str::to_owned)
         };
         let labels = self.label.as_deref().map(labels).transpose()?.unwrap_or_default();
         let (count, calendar) = (labels.len(), Calendar::new(self.time_zone.as_deref()));
@@ -82,17 +85,19 @@ impl ReportQuery {
                 .into_iter()
                 .map(|(name, value)| (name, value.unwrap_or(ANY.into())))
                 .collect(),
-            group_by: text(&self.group_by),
-            title: text(&self.title),
+            group_by: non_empty(&self.group_by),
+            title: non_empty(&self.title),
             is_public: self.public.unwrap_or(false),
             recent_monitors: REPORT_RECENT_MONITORS,
         };
+
         if request.labels.len() < count {
             return Err(Problem::field(
                 "label",
                 "must name each label once; `group_by` compares its values",
             ));
         }
+
         let mut problems = request.selection().check();
         problems.extend(self.time_zone.as_deref().and_then(check_time_zone));
         problems
@@ -100,7 +105,7 @@ impl ReportQuery {
         if problems.is_empty() { Ok(request) } else { Err(Problem::invalid(problems)) }
     }
 
-    /// It ends now at the latest.
+    /// Resolves the reporting period, clamping its end to `now`.
     fn period(&self, calendar: &Calendar, now: Timestamp) -> Result<Range<Timestamp>, Problem> {
         let moment = |field: &str, text: &str| {
             let rule = "must be a date or a time, such as 2026-03-01 or 2026-03-01 12:00";
@@ -110,6 +115,7 @@ impl ReportQuery {
                 .or(present)
                 .ok_or_else(|| Problem::field(field, rule))
         };
+
         let (field, period) = match (&self.month, &self.from, &self.to) {
             (None, None, None) => ("month", calendar.previous(CalendarUnit::Month, now)),
             (Some(month), None, None) => {
@@ -125,6 +131,7 @@ impl ReportQuery {
             (None, Some(from), None) => ("from", moment("from", from)?..now),
             (None, Some(from), Some(to)) => ("from", moment("from", from)?..moment("to", to)?),
         };
+
         match period.start..period.end.min(now) {
             _ if period.start >= now => Err(Problem::field(field, "must not be in the future")),
             past if past.is_empty() => Err(Problem::field(

@@ -1,4 +1,5 @@
-//! Routes, which send incidents to more channels than a monitor names.
+//! Endpoints for notification routes, which send incidents to channels in addition to those listed
+//! by the monitor.
 
 mod test;
 
@@ -45,7 +46,7 @@ pub(super) fn router() -> OpenApiRouter<Api> {
 #[serde(deny_unknown_fields)]
 #[schema(as = NewRoute)]
 pub(crate) struct RouteBody {
-    /// Letters, digits and hyphens, at most 63 characters. Unique in the organisation.
+    /// A name of up to 63 letters, digits and hyphens. Must be unique within the organisation.
     #[schema(value_type = inputs::Slug, example = "payments")]
     #[serde(deserialize_with = "slugs")]
     name: String,
@@ -55,35 +56,35 @@ pub(crate) struct RouteBody {
     #[schema(value_type = Vec<inputs::Slug>, min_items = 1, max_items = 32, example = json!(["payments-oncall"]))]
     #[serde(deserialize_with = "slugs")]
     channels: Vec<String>,
-    /// More channels to notify while nobody acknowledges an incident.
+    /// Escalation steps that notify additional channels while an incident is unacknowledged.
     #[schema(max_items = 10)]
     #[serde(default)]
     escalate: Vec<EscalationStep>,
-    /// When the route applies. The default is always.
+    /// The hours during which the route is active. By default, the route is always active.
     #[schema(max_items = 32)]
     #[serde(default)]
     hours: Vec<Hours>,
 }
 
-/// The fields to change. Others keep their values.
+/// The route fields to update. Omitted fields are left unchanged.
 #[derive(Deserialize, utoipa::ToSchema)]
 #[serde(deny_unknown_fields)]
 pub(crate) struct RouteChange {
     #[schema(value_type = Option<inputs::Slug>)]
     #[serde(default, deserialize_with = "slugs")]
     name: Option<String>,
-    /// Replaces all of `match`.
+    /// Replaces all match conditions.
     #[serde(rename = "match", default, deserialize_with = "or_default")]
     matches: Option<types::RouteMatch>,
-    /// Replaces the whole list.
+    /// Replaces the list of channels.
     #[schema(value_type = Option<Vec<inputs::Slug>>, min_items = 1, max_items = 32)]
     #[serde(default, deserialize_with = "slugs")]
     channels: Option<Vec<String>>,
-    /// Replaces all steps.
+    /// Replaces the escalation steps.
     #[schema(max_items = 10)]
     #[serde(default, deserialize_with = "or_default")]
     escalate: Option<Vec<EscalationStep>>,
-    /// Replaces all hours.
+    /// Replaces the route's active hours.
     #[schema(max_items = 32)]
     #[serde(default, deserialize_with = "or_default")]
     hours: Option<Vec<Hours>>,
@@ -126,7 +127,8 @@ impl View for types::Route {
         Ok(Vec::new())
     }
 
-    /// Locks the channels of the route, so that nobody can delete them before the commit.
+    /// Validates the route, locking its channels so that they can't be deleted before the
+    /// transaction commits.
     async fn check(
         at: &mut Context<'_>,
         row: &StoredRoute,
@@ -164,7 +166,7 @@ impl View for types::Route {
     }
 }
 
-/// Lists routes, the oldest first. Their order has no effect.
+/// Lists routes, oldest first. Route order does not affect matching.
 #[utoipa::path(get, path = "/routes", tag = "notification", operation_id = "list_routes",
     params(PageQuery), responses((status = 200, body = Page<types::Route>)))]
 async fn list(
@@ -175,7 +177,7 @@ async fn list(
     resource::list(&api, caller, &query, |_| Vec::new()).await
 }
 
-/// Creates a route. It applies to waiting notifications at once.
+/// Creates a route. The route also applies immediately to notifications that are already pending.
 #[utoipa::path(post, path = "/routes", tag = "notification", operation_id = "create_route",
     params(("Idempotency-Key" = Option<String>, Header, description = "The same key and body get the same answer for a day")),
     request_body = RouteBody, responses((status = 201, body = types::Route)))]
@@ -201,7 +203,7 @@ async fn get(
     resource::get::<types::Route>(&api, caller, id).await
 }
 
-/// Replaces a route. Fields that you leave out get their defaults.
+/// Replaces a route. Omitted fields are reset to their defaults.
 #[utoipa::path(put, path = "/routes/{id}", tag = "notification", operation_id = "replace_route",
     params(("id" = Uuid, Path, description = "The route"),
         ("If-Match" = Option<String>, Header, description = "The ETag that you read. The answer is 412 if it has changed")),
@@ -224,7 +226,7 @@ async fn put(
     resource::change::<types::Route>(&api, caller, id, &preconditions, (seen, change)).await
 }
 
-/// Changes a route.
+/// Updates a route.
 #[utoipa::path(patch, path = "/routes/{id}", tag = "notification", operation_id = "change_route",
     params(("id" = Uuid, Path, description = "The route"),
         ("If-Match" = Option<String>, Header, description = "The ETag that you read. The answer is 412 if it has changed")),
@@ -240,8 +242,8 @@ async fn patch(
     resource::change::<types::Route>(&api, caller, id, &preconditions, change).await
 }
 
-/// Deletes a route. If it notified a channel that an incident began, the channel is still notified
-/// of the end.
+/// Deletes a route. Channels that were notified of an incident through the route still receive its
+/// recovery notification.
 #[utoipa::path(delete, path = "/routes/{id}", tag = "notification", operation_id = "delete_route",
     params(("id" = Uuid, Path, description = "The route"),
         ("If-Match" = Option<String>, Header, description = "The ETag that you read. The answer is 412 if it has changed")),
@@ -267,7 +269,7 @@ async fn end(tx: &mut Tx, caller: Caller, row: StoredRoute) -> Result<(), Proble
     Ok(())
 }
 
-/// Applies routes that files describe.
+/// Applies routes defined in configuration files.
 pub(super) struct Routes;
 
 impl Applied for Routes {
@@ -283,12 +285,14 @@ impl Applied for Routes {
         let mut wanted: Value = body.read()?;
         let name = to_slug(wanted["name"].as_str().unwrap_or_default().to_owned());
         let present = ROUTES.lock_some(tx, caller.organisation, present).await?;
-        // A field that the file leaves out gets its default.
+
+        // Reset fields that the file omits to their defaults.
         for field in ["match", "escalate", "hours"] {
             if wanted.get(field).is_none() {
                 wanted[field] = Value::Null;
             }
         }
+
         let change = JsonBody(wanted.to_string().into());
         let new = || body.copied(&returned::ROUTE);
         let change = |id| Ok(change.returned(&returned::ROUTE, id)?.1);

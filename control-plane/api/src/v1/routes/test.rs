@@ -21,7 +21,8 @@ use hyperverge_control_store::{Tx, channels, monitors, routes, suppressions};
 use hyperverge_protocol::json::Draft;
 use hyperverge_protocol::problem::FieldProblem;
 
-/// Shows who would be notified of an incident. Sends nothing.
+/// Shows which channels would be notified of a hypothetical incident, without sending any
+/// notifications.
 #[utoipa::path(post, path = "/routes/test", tag = "notification", operation_id = "test_routes",
     request_body = types::RouteTest, responses((status = 200, body = types::RouteTestResult)))]
 pub(super) async fn test(
@@ -37,12 +38,15 @@ pub(super) async fn test(
     let now = at.map_or(tx.now().await?, Timestamp::from);
     let suppressions = suppressions::active(&mut tx, organisation, now).await?;
     let mut routes = routes::all(&mut tx, organisation).await?;
-    // Unusual latency has an incident for the labels of each route, and the test stands for all.
+
+    // Latency anomalies open a separate incident for each route's label set. Adjust the matching
+    // routes so that one test incident represents all of those incidents.
     for route in routes.iter_mut().filter(|_| facts.subject == SubjectKind::Latency) {
         if has_labels(&facts.labels, &route.matches.labels) {
             route.matches.labels.clone_from(&facts.labels);
         }
     }
+
     let (told, mut channels, mut why) = match recipients(
         &notify,
         routes.iter().filter(|route| route.applies_since(now).is_some()),
@@ -57,6 +61,7 @@ pub(super) async fn test(
             (RouteRecipients::Defaults, names, why)
         }
     };
+
     let disabled =
         channels::all(&mut tx, organisation).await?.into_iter().filter(|it| it.disabled.is_some());
     let disabled: Vec<String> =
@@ -71,6 +76,7 @@ pub(super) async fn test(
     }
     let told =
         if channels.is_empty() && !disabled.is_empty() { RouteRecipients::Nobody } else { told };
+
     Ok(Json(types::RouteTestResult {
         quiet: facts.quiet(),
         severity: facts.severity.into(),
@@ -99,10 +105,12 @@ async fn facts(
     if is_named && named.is_none() {
         broken.push(FieldProblem::new("monitor", "names a monitor that does not exist"));
     }
+
     let subject = asked.value.subject.unwrap_or(SubjectKind::Monitor);
     if is_named && !matches!(subject, SubjectKind::Monitor | SubjectKind::Latency) {
         broken.push(FieldProblem::new("subject", "must be monitor or latency if `monitor` is set"));
     }
+
     let verdict = asked.value.verdict.unwrap_or(if subject == SubjectKind::Latency {
         Verdict::Degraded
     } else {
@@ -114,6 +122,7 @@ async fn facts(
     let labels = asked.value.labels.iter().flat_map(|labels| check_labels(labels, "labels"));
     broken.extend(labels);
     let asked = asked.judge(broken).map_err(Problem::invalid)?;
+
     let scope = asked.scope.unwrap_or(Scope::Global);
     let (own, notify) = named.map(|m| (m.spec.labels, m.spec.notify)).unwrap_or_default();
     let labels = asked.labels.unwrap_or(own);

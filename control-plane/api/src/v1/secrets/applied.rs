@@ -1,4 +1,4 @@
-//! Applies secrets that files describe.
+//! Applies secrets defined in configuration files.
 
 use super::create::insert;
 use super::delete::end;
@@ -18,7 +18,8 @@ use hyperverge_control_store::named_secrets::SECRETS;
 pub(in crate::v1) struct Secrets;
 
 impl Secrets {
-    /// Creates the secret, or changes the `present` one. `values` has its source.
+    /// Creates a secret, or updates the secret with `existing_id`. `values` holds the values
+    /// already fetched from external sources.
     pub(in crate::v1) async fn put(
         tx: &mut Tx,
         api: &Api,
@@ -33,6 +34,7 @@ impl Secrets {
             let (secret, changes) = revise(tx, api, caller, before, change).await?;
             return Ok(Put { id: Some(secret.id), name: secret.name, is_new: false, changes });
         }
+
         if caller.role < Role::Admin {
             return Err(Problem::forbidden("only admins create a secret"));
         }

@@ -13,7 +13,7 @@ use hyperverge_control_core::ids::SecretId;
 use hyperverge_control_core::people::Caller;
 use serde::de::DeserializeOwned;
 
-/// Replaces a named secret. Without `value` and `source`, it keeps its value.
+/// Replaces a named secret. If both `value` and `source` are omitted, the current value is kept.
 #[utoipa::path(put, path = "/secrets/{id}", tag = "monitors", operation_id = "replace_secret",
     params(("id" = Uuid, Path, description = "The secret"),
         ("If-Match" = Option<String>, Header, description = "The ETag that you read. The answer is 412 if it has changed")),
@@ -28,7 +28,8 @@ pub(super) async fn put(
     change::<types::NewNamedSecret>(&api, caller, id, &preconditions, &body).await
 }
 
-/// Changes a named secret. A new `value` reaches all its monitors and channels within seconds.
+/// Updates a named secret. A new `value` takes effect within seconds for all monitors and channels
+/// that use the secret.
 #[utoipa::path(patch, path = "/secrets/{id}", tag = "monitors", operation_id = "change_secret",
     params(("id" = Uuid, Path, description = "The secret"),
         ("If-Match" = Option<String>, Header, description = "The ETag that you read. The answer is 412 if it has changed")),
@@ -55,6 +56,7 @@ async fn change<T: DeserializeOwned + Into<SecretChange>>(
         body.returned::<T>(&returned::SECRET, id).map(|(seen, it)| (seen, it.map(T::into)))?;
     let sources = change.value.source.iter().flatten().cloned().collect();
     let values = fetch(api, caller, sources).await;
+
     let (_bulk, mut tx) = api.bulk_writes.begin(&api.shared.store).await?;
     let before = lock(&mut tx, organisation, id).await?;
     preconditions.require(before.revision)?;
@@ -62,6 +64,7 @@ async fn change<T: DeserializeOwned + Into<SecretChange>>(
     let (secret, changes) = revise(&mut tx, api, caller, before, (change, &values)).await?;
     pass_on(&mut tx, api, (organisation, id), &changes).await?;
     tx.commit().await?;
+
     api.shared.wake.planner.notify_one();
     api.shared.wake.delivery.notify_one();
     Ok(answer(&secret))

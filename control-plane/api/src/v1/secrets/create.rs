@@ -16,7 +16,8 @@ use hyperverge_control_store::Tx;
 use hyperverge_control_store::named_secrets::{SECRETS, StoredSecret};
 use hyperverge_protocol::json::Draft;
 
-/// Creates a named secret. A `source` is read at once, and refused if that fails.
+/// Creates a named secret. If `source` is set, the value is fetched immediately, and the request
+/// fails if it cannot be read.
 #[utoipa::path(post, path = "/secrets", tag = "monitors", operation_id = "create_secret",
     params(("Idempotency-Key" = Option<String>, Header, description = "The same key and body get the same answer for a day")),
     request_body = types::NewNamedSecret, responses((status = 201, body = types::Secret)))]
@@ -36,7 +37,7 @@ pub(super) async fn create(
     create.finish(&api, &secret).await
 }
 
-/// Stores a new secret.
+/// Validates and stores a new secret.
 pub(super) async fn insert(
     tx: &mut Tx,
     api: &Api,
@@ -59,6 +60,7 @@ pub(super) async fn insert(
         created_at: now,
         updated_at: now,
     };
+
     let row = changed(api, organisation, empty, draft.map(SecretChange::from), (values, now))?;
     if SECRETS.count(tx, organisation, Vec::new()).await? >= limits::SECRETS {
         let detail = format!("an organisation may have at most {} secrets", limits::SECRETS);

@@ -12,7 +12,7 @@ use hyperverge_control_core::people::Caller;
 use hyperverge_control_store::named_secrets::{self, StoredSecret};
 use hyperverge_control_store::{Tx, audit};
 
-/// Deletes a named secret. Refused while a monitor or channel uses it.
+/// Deletes a named secret. Fails if any monitor or channel uses the secret.
 #[utoipa::path(delete, path = "/secrets/{id}", tag = "monitors", operation_id = "delete_secret",
     params(("id" = Uuid, Path, description = "The secret"),
         ("If-Match" = Option<String>, Header, description = "The ETag that you read. The answer is 412 if it has changed")),
@@ -31,7 +31,7 @@ pub(super) async fn delete(
     Ok(StatusCode::NO_CONTENT)
 }
 
-/// Deletes a locked secret.
+/// Deletes a secret that the caller has already locked.
 pub(super) async fn end(tx: &mut Tx, caller: &Caller, row: &StoredSecret) -> Result<(), Problem> {
     require_unused(tx, caller.organisation, row.id, "deleted").await?;
     named_secrets::delete(tx, caller.organisation, row.id).await?;

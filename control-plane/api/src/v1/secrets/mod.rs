@@ -1,4 +1,4 @@
-//! Named secrets, which monitors and channels share.
+//! Endpoints for named secrets, which can be shared between monitors and channels.
 
 mod applied;
 mod change;
@@ -64,13 +64,14 @@ async fn show(
     })
 }
 
-/// Its uses and its refreshes change without a new revision, so the tag covers them too.
+/// Builds the HTTP response for a secret. The ETag covers the whole body, because usage and refresh
+/// status change without a new revision.
 fn answer(secret: &types::Secret) -> Response {
     let tag = etag_in_state(secret.revision, &digest(&[json!(secret).to_string()]));
     ([(ETAG, tag)], Json(secret)).into_response()
 }
 
-/// Locks the secret until the commit, and returns it.
+/// Loads a secret and locks it for the rest of the transaction.
 async fn lock(
     tx: &mut Tx,
     organisation: OrganisationId,
@@ -79,8 +80,10 @@ async fn lock(
     SECRETS.lock(tx, organisation, id).await?.ok_or_else(|| Problem::not_found("secret"))
 }
 
-/// Reads sources from their managers. Call it before the transaction begins, because that may take
-/// seconds. Only an admin can choose a source, so nothing is read for others.
+/// Fetches secret values from external secret managers. This can take seconds, so call it before
+/// starting a transaction.
+///
+/// Fetches nothing unless the caller is an admin, because only admins can set a source.
 pub(super) async fn fetch(api: &Api, caller: Caller, sources: Vec<String>) -> SourceValues {
     let sources: Vec<SecretSource> = sources.iter().filter_map(|text| text.parse().ok()).collect();
     if sources.is_empty() || caller.role < Role::Admin {
@@ -90,7 +93,7 @@ pub(super) async fn fetch(api: &Api, caller: Caller, sources: Vec<String>) -> So
     managers.values(caller.organisation, sources).await
 }
 
-/// Returns an error if monitors or channels use the secret.
+/// Returns an error if any monitor or channel uses the secret.
 async fn require_unused(
     tx: &mut Tx,
     organisation: OrganisationId,

@@ -11,7 +11,7 @@ use hyperverge_api_types as types;
 use hyperverge_control_core::ids::SecretId;
 use hyperverge_control_store::named_secrets::SECRETS;
 
-/// Lists named secrets without their values, the oldest first.
+/// Lists named secrets, oldest first. Secret values are never returned.
 #[utoipa::path(get, path = "/secrets", tag = "monitors", operation_id = "list_secrets",
     params(PageQuery), responses((status = 200, body = Page<types::Secret>)))]
 pub(super) async fn list(
@@ -28,7 +28,7 @@ pub(super) async fn list(
     Paged::new(secrets, &query, |secret| secret.id.to_string())
 }
 
-/// Returns a named secret without its value, and what uses it.
+/// Returns a named secret's metadata and the resources that use it. The value is never returned.
 #[utoipa::path(get, path = "/secrets/{id}", tag = "monitors", operation_id = "get_secret",
     params(("id" = Uuid, Path, description = "The secret")),
     responses((status = 200, body = types::Secret, headers(("ETag" = String, description = "For If-Match and If-None-Match")))))]

@@ -1,4 +1,4 @@
-//! Finds the secrets that a new or changed monitor or channel refers to.
+//! Loads the secrets referenced by a monitor or channel that is being created or updated.
 
 use hyperverge_control_base::keys::Keys;
 use hyperverge_control_core::ids::{Id, OrganisationId, SecretId};
@@ -8,10 +8,10 @@ use hyperverge_control_store::{StoreError, Tx};
 use hyperverge_protocol::problem::FieldProblem;
 use std::collections::BTreeSet;
 
-/// Fields with the names of the secrets that they refer to, in lower case.
+/// A set of `(field path, lowercase secret name)` pairs.
 type References = BTreeSet<(String, String)>;
 
-/// The secrets of a monitor or channel.
+/// The secrets referenced by a monitor or channel, and any errors in resolving them.
 #[derive(Debug, Default)]
 pub(in crate::v1) struct Used {
     pub(in crate::v1) ids: Vec<SecretId>,
@@ -19,8 +19,10 @@ pub(in crate::v1) struct Used {
     pub(in crate::v1) problems: Vec<FieldProblem>,
 }
 
-/// Loads the secrets of `wanted`. `stored` is the owner with its present references. One of them that
-/// is no use was stored before there were named secrets, and stays text.
+/// Loads the secrets named in `references`.
+///
+/// `stored` holds the ID and current references of the resource being updated. An existing
+/// reference with no usage record predates named secrets, so it is treated as literal text.
 pub(in crate::v1) async fn used(
     tx: &mut Tx,
     keys: &Keys,
@@ -33,6 +35,7 @@ pub(in crate::v1) async fn used(
         Some((owner, _)) if !wanted.is_empty() => uses::of(tx, organisation, *owner).await?,
         _ => Vec::new(),
     };
+
     let mut seen = BTreeSet::new();
     for (field, name) in wanted.iter().filter(|(_, name)| seen.insert(name)).take(USED + 1) {
         let mut refuse = |rule: &str| used.problems.push(FieldProblem::new(field, rule));
@@ -43,6 +46,7 @@ pub(in crate::v1) async fn used(
             None if is_name(name) => named_secrets::hold(tx, organisation, name).await?,
             None => None,
         };
+
         match row.map(|row| (row.id, row.open(keys, organisation))) {
             _ if used.ids.len() == USED => refuse(&format!("uses more than {USED} secrets")),
             None => refuse("names a secret that does not exist"),

@@ -1,4 +1,4 @@
-//! Checks and stores the next revision of a secret.
+//! Validates and stores updates to a secret.
 
 use super::{name_taken, require_unused, show};
 use crate::input::or_default;
@@ -19,17 +19,19 @@ use hyperverge_protocol::json::Draft;
 use hyperverge_protocol::problem::FieldProblem;
 use serde::Deserialize;
 
-/// The fields to change. Others keep their values. An editor can change only `value`.
+/// The secret fields to update. Omitted fields are left unchanged. Editors can only change `value`.
 #[derive(Deserialize, utoipa::ToSchema)]
 #[serde(deny_unknown_fields)]
 pub(super) struct SecretChange {
-    /// Refused while the secret is in use.
+    /// The new name. A secret cannot be renamed while it is in use.
     name: Option<String>,
-    /// Refused while a monitor or channel sends the secret to a host that is not listed.
+    /// The hosts that the secret may be sent to. Must include every host that a monitor or channel
+    /// currently sends it to.
     hosts: Option<Vec<String>>,
-    /// The new value for all its monitors and channels.
+    /// The new value, which applies to all monitors and channels that use the secret.
     value: Option<String>,
-    /// Reads the value from this source. Null: the last value stays, and is not refreshed.
+    /// The external source to read the value from. Set to null to keep the current value and stop
+    /// refreshing it.
     #[schema(value_type = Option<String>)]
     #[serde(default, deserialize_with = "or_default")]
     pub(super) source: Option<Option<String>>,
@@ -41,7 +43,8 @@ impl From<types::NewNamedSecret> for SecretChange {
     }
 }
 
-/// Changes a locked secret. Returns the secret and the changed fields. Call [`pass_on`] afterwards.
+/// Updates a secret that the caller has already locked. Returns the updated secret and the changed
+/// fields, which must then be passed to [`propagate_changes`].
 pub(super) async fn revise(
     tx: &mut Tx,
     api: &Api,
@@ -57,10 +60,12 @@ pub(super) async fn revise(
     if caller.role < Role::Admin && source.is_some_and(|source| source != known) {
         return Err(forbidden());
     }
+
     let mut row = changed(api, organisation, before.clone(), change, (values, now))?;
     if caller.role < Role::Admin && (&row.name, &row.hosts) != (&before.name, &before.hosts) {
         return Err(forbidden());
     }
+
     let old = show(tx, organisation, before.clone()).await?;
     if row == before {
         return Ok((old, Changes::new()));
@@ -68,10 +73,12 @@ pub(super) async fn revise(
     if !row.name.eq_ignore_ascii_case(&before.name) {
         require_unused(tx, organisation, row.id, "renamed").await?;
     }
+
     row.revise(now);
     SECRETS.update(tx, organisation, &row).await.map_err(name_taken)?;
     let has_new_value = row.sealed_value != before.sealed_value;
     let new = show(tx, organisation, row).await?;
+
     let mut changes = Diff::between(&old, &new);
     if has_new_value {
         changes.add_secret_change("value");
@@ -83,7 +90,8 @@ pub(super) async fn revise(
     Ok((new, changes.into()))
 }
 
-/// Checks the `changes` of a secret against all that use it, and gives them a new value.
+/// Validates a secret's `changes` against the monitors and channels that use it, and updates them
+/// with any new value.
 pub(in crate::v1) async fn pass_on(
     tx: &mut Tx,
     api: &Api,
@@ -100,7 +108,7 @@ pub(in crate::v1) async fn pass_on(
     })
 }
 
-/// The row after a change, or every rule that the change breaks.
+/// Applies a change to `row`, returning either the updated row or all validation errors.
 pub(super) fn changed(
     api: &Api,
     organisation: OrganisationId,
@@ -124,7 +132,7 @@ pub(super) fn changed(
     draft.judge(problems).map(|_| row).map_err(Problem::invalid)
 }
 
-/// Sets the source, and returns the value that the change gives.
+/// Updates the row's source, and returns the secret's new value if the change provides one.
 fn new_value(
     row: &mut StoredSecret,
     change: &SecretChange,
@@ -142,6 +150,7 @@ fn new_value(
             (text.as_ref().map(|_| now), None, None);
         row.source = text;
     }
+
     let refused = |field, rule: &str| FieldProblem::new(field, rule);
     match (source, change.value.as_deref().filter(|value| *value != MARKER)) {
         (Some(_), Some(_)) => {

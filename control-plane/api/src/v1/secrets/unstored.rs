@@ -1,4 +1,4 @@
-//! Secrets that hold only for one request, such as those in the files of a test.
+//! Secrets that only exist for one request, such as those defined in a deployment test's files.
 
 use super::fetch;
 use crate::{Api, Problem, limits};
@@ -10,7 +10,10 @@ use hyperverge_control_core::secrets::named::{
 };
 use hyperverge_protocol::problem::FieldProblem;
 
-/// Those of `given` that bring their value. So nobody can choose new hosts for a stored value.
+/// Resolves the secrets supplied with a request.
+///
+/// Definitions that don't provide a value are skipped, so that they can't be used to send a stored
+/// value to new hosts.
 pub(in crate::v1) async fn unstored(
     api: &Api,
     caller: Caller,
@@ -19,6 +22,7 @@ pub(in crate::v1) async fn unstored(
     if i64::try_from(given.len()).is_ok_and(|count| count > limits::SECRETS) {
         return Err(Problem::field("secrets", format!("must be at most {}", limits::SECRETS)));
     }
+
     let read = fetch(api, caller, given.iter().filter_map(|it| it.source.clone()).collect()).await;
     let mut secrets = NamedSecrets::new();
     for (index, NewNamedSecret { name, hosts, value, source }) in given.into_iter().enumerate() {

@@ -1,4 +1,4 @@
-//! Applies status pages that files describe.
+//! Applies status pages defined in configuration files.
 
 use super::body::{new_page, page_change};
 use super::end;
@@ -28,7 +28,8 @@ impl Applied for StatusPages {
     ) -> Result<Put, Problem> {
         let mut wanted: Value = body.read()?;
         let name = to_slug(wanted["name"].as_str().unwrap_or_default().to_owned());
-        // A field that the file leaves out gets its default, except the password.
+
+        // Reset fields that the file omits to their defaults, except for the password.
         let nothing = || Value::Array(Vec::new());
         for (field, usual) in [
             ("published", false.into()),
@@ -47,14 +48,17 @@ impl Applied for StatusPages {
                 wanted[field] = usual;
             }
         }
+
         let present = STATUS_PAGES.lock_some(tx, caller.organisation, present).await?;
         let Some(row) = present else {
             let new = new_page(api, &body).await;
             let body = (|| new, |_| Err(Problem::not_found("status page")));
             return resource::put::<types::StatusPage>((tx, caller), name, None, body).await;
         };
+
         let stored = row.page.password.as_ref();
-        // A viewer's dry run must not say whether a guess is right.
+        // Ignore the password in a viewer's dry run, so that the result can't reveal whether a
+        // guess is correct.
         if caller.role < Role::Editor && stored.is_some() {
             wanted["password"] = MARKER.into();
         }

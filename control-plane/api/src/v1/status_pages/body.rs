@@ -1,4 +1,4 @@
-//! The requests that create and change a status page.
+//! Request bodies for creating and updating status pages.
 
 use super::password;
 use crate::input::{JsonBody, or_default};
@@ -21,33 +21,32 @@ use serde::Deserialize;
 #[serde(deny_unknown_fields)]
 #[schema(as = NewStatusPage)]
 pub(crate) struct PageBody {
-    /// The name in the address of the page, `/status/{name}`. It must be unique among all
-    /// organisations.
+    /// The name used in the page's URL, `/status/{name}`. Must be unique across all organisations.
     #[schema(value_type = inputs::Slug, example = "store")]
     #[serde(deserialize_with = "slugs")]
     name: String,
     #[schema(value_type = inputs::Title, example = "Example Store")]
     title: String,
-    /// Whether visitors can see it.
+    /// Whether the page is visible to visitors.
     #[serde(default)]
     published: bool,
-    /// A host name that only this page uses. Its DNS record must lead to this control plane.
+    /// A custom domain for this page only. Its DNS record must point to this control plane.
     #[schema(value_type = Option<inputs::HostName>, example = "status.example.com")]
     host: Option<String>,
-    /// The networks that can see the page. Empty means everybody.
+    /// The networks allowed to view the page. An empty list allows all networks.
     #[serde(default)]
     #[schema(value_type = Vec<inputs::Network>, max_items = 50, example = json!([]))]
     networks: Vec<Cidr>,
-    /// The password that visitors need. Without this field, or with `__redacted__`, a page keeps the
-    /// one that it has.
+    /// The password required to view the page. Omit the field or pass `__redacted__` to keep the
+    /// current password.
     #[schema(format = Password, min_length = 8, max_length = 1024)]
     password: Option<String>,
-    /// Removes the password.
+    /// Set to `true` to remove password protection.
     remove_password: Option<bool>,
-    /// The hash of a new password.
+    /// The hash of the new password, computed after deserialisation.
     #[serde(skip)]
     hashed: Option<PagePassword>,
-    /// The components without a group. They come first.
+    /// Ungrouped components, which are shown above the groups.
     #[serde(default)]
     #[schema(max_items = 200, example = json!([]))]
     parts: Vec<types::StatusPagePart>,
@@ -57,27 +56,30 @@ pub(crate) struct PageBody {
     /// A PNG, JPEG, GIF, WebP or SVG image of at most 64 KiB, in Base64 or as a `data:` URL.
     #[schema(example = "")]
     logo: Option<String>,
-    /// The colour of the top edge and of links. Links get a shade of it that is readable.
+    /// The accent colour for the top border and links. The shade is adjusted for links to keep them
+    /// readable.
     #[schema(example = "#0a7c5a")]
     colour: Option<String>,
-    /// Links at the top of the page.
+    /// Links shown in the page header.
     #[serde(default)]
     #[schema(max_items = 10)]
     links: Vec<PageLink>,
-    /// The sites that may show the page in a frame. `https://*.example.com` means its subdomains.
+    /// The origins allowed to embed the page in a frame. Use `https://*.example.com` to allow
+    /// subdomains.
     #[serde(default)]
     #[schema(max_items = 20, example = json!(["https://example.com"]))]
     embed_in: Vec<String>,
-    /// The regions whose response times the page shows, with the labels that visitors read.
+    /// The regions to show response times for, and their display labels.
     #[serde(default)]
     #[schema(max_items = 8, example = json!([]))]
     response_times: Vec<PublicRegion>,
-    /// Whether repeating maintenance windows appear as planned work. `named` publishes their names.
+    /// Whether recurring maintenance windows are shown as scheduled maintenance. Use `named` to
+    /// show their names as well.
     #[serde(default)]
     maintenance: MaintenanceNotice,
 }
 
-/// The fields to change. Others keep their values.
+/// The status page fields to update. Omitted fields are left unchanged.
 #[derive(Deserialize, utoipa::ToSchema)]
 #[serde(deny_unknown_fields)]
 pub(crate) struct StatusPageChange {
@@ -87,54 +89,54 @@ pub(crate) struct StatusPageChange {
     #[schema(value_type = Option<inputs::Title>)]
     title: Option<String>,
     published: Option<bool>,
-    /// The new host name. An empty text removes it.
+    /// The new custom domain. Pass an empty string to remove it.
     #[schema(value_type = Option<inputs::HostName>)]
     host: Option<String>,
-    /// Replaces the whole list.
+    /// Replaces the list of networks allowed to view the page.
     #[schema(value_type = Option<Vec<inputs::Network>>, max_items = 50)]
     networks: Option<Vec<Cidr>>,
-    /// The password that visitors need. Without this field, or with `__redacted__`, a page keeps the
-    /// one that it has.
+    /// The password required to view the page. Omit the field or pass `__redacted__` to keep the
+    /// current password.
     #[schema(format = Password, min_length = 8, max_length = 1024)]
     password: Option<String>,
-    /// Removes the password.
+    /// Set to `true` to remove password protection.
     remove_password: Option<bool>,
-    /// The hash of a new password.
+    /// The hash of the new password, computed after deserialisation.
     #[serde(skip)]
     hashed: Option<PagePassword>,
-    /// Replaces the components without a group.
+    /// Replaces the list of ungrouped components.
     #[schema(max_items = 200, example = json!([]))]
     parts: Option<Vec<types::StatusPagePart>>,
-    /// Replaces the whole list.
+    /// Replaces the list of component groups.
     #[schema(max_items = 50)]
     groups: Option<Vec<types::StatusPageGroup>>,
-    /// The new image. Null or an empty text removes it.
+    /// The new logo. Pass null or an empty string to remove it.
     #[serde(default, deserialize_with = "or_default")]
     #[schema(example = "")]
     logo: Option<String>,
-    /// The new colour. Null or an empty text removes it.
+    /// The new accent colour. Pass null or an empty string to remove it.
     #[serde(default, deserialize_with = "or_default")]
     #[schema(example = "#0a7c5a")]
     colour: Option<String>,
-    /// Replaces the whole list.
+    /// Replaces the links in the page header.
     #[schema(max_items = 10)]
     links: Option<Vec<PageLink>>,
-    /// Replaces the whole list.
+    /// Replaces the list of origins allowed to embed the page.
     #[schema(max_items = 20, example = json!(["https://example.com"]))]
     embed_in: Option<Vec<String>>,
-    /// Replaces the whole list.
+    /// Replaces the list of regions to show response times for.
     #[schema(max_items = 8, example = json!([]))]
     response_times: Option<Vec<PublicRegion>>,
     maintenance: Option<MaintenanceNotice>,
 }
 
-/// Converts each item of a list.
+/// Converts each item using `From`.
 pub(super) fn each<A, B: From<A>>(items: Vec<A>) -> Vec<B> {
     items.into_iter().map(B::from).collect()
 }
 
-/// Converts a host name to the form that browsers send. Text that is not a host name stays
-/// unchanged, and is refused later.
+/// Normalises a host name to the form that browsers send. Invalid input is returned unchanged, so
+/// that validation can reject it later.
 fn host_name(text: String) -> Option<String> {
     let bare = text.trim().trim_start_matches("https://").trim_end_matches(['/', '.']);
     if bare.is_empty() {
@@ -145,7 +147,8 @@ fn host_name(text: String) -> Option<String> {
     Some(name.and_then(|url| url.domain().map(str::to_owned)).unwrap_or(text))
 }
 
-/// Adds an error if the operator lists the host names of pages, and the request has another one.
+/// Adds a validation error to `draft` if its custom domain is not permitted by the
+/// `[server] page_hosts` allowlist.
 fn with_allowed_host<T>(
     api: &Api,
     mut draft: Draft<T>,
@@ -166,7 +169,7 @@ pub(super) async fn new_page(api: &Api, body: &JsonBody) -> Result<Draft<PageBod
     Ok(with_allowed_host(api, new, |new| &new.host))
 }
 
-/// `stored` is the password that the page `id` has.
+/// Parses a request to update the page `id`, whose current password is `stored_password`.
 pub(super) async fn page_change(
     api: &Api,
     body: &JsonBody,
@@ -199,7 +202,7 @@ impl From<PageBody> for StatusPage {
 }
 
 impl StatusPageChange {
-    /// The changed page.
+    /// Returns `page` with this update applied.
     pub(super) fn applied(self, page: StatusPage) -> StatusPage {
         let appearance = Appearance {
             logo: self.logo.or(page.appearance.logo),
@@ -213,7 +216,11 @@ impl StatusPageChange {
             published: self.published.unwrap_or(page.published),
             host: self.host.map_or(page.host, host_name),
             networks: self.networks.unwrap_or(page.networks),
-            password: self.hashed.or(page.password).filter(|_| self.remove_password != Some(true)),
+            password: if self.remove_password == Some(true) {
+                None
+            } else {
+                self.hashed.or(page.password)
+            },
             ungrouped: self.parts.map_or(page.ungrouped, each),
             groups: self.groups.map_or(page.groups, each),
             appearance: appearance.normalised(),

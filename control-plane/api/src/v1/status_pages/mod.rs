@@ -1,4 +1,4 @@
-//! Status pages for customers.
+//! Endpoints for managing customer-facing status pages.
 
 mod applied;
 mod body;
@@ -37,7 +37,7 @@ pub(super) fn router() -> OpenApiRouter<Api> {
         .routes(routes!(get, patch, delete))
 }
 
-/// Lists status pages, the oldest first.
+/// Lists status pages, oldest first.
 #[utoipa::path(get, path = "/status-pages", tag = "status pages", operation_id = "list_status_pages",
     params(PageQuery), responses((status = 200, body = Page<types::StatusPage>)))]
 async fn list(
@@ -65,15 +65,15 @@ async fn create(
     Ok(response)
 }
 
-/// The page as visitors would see it.
+/// A rendered preview of a status page.
 #[derive(Serialize, utoipa::ToSchema)]
 #[schema(as = StatusPagePreview)]
 struct PreviewView {
-    /// An HTML document. Its links are relative to `/status/`.
+    /// The page as an HTML document. Links are relative to `/status/`.
     html: String,
 }
 
-/// Shows how a status page would look. Stores nothing.
+/// Renders a preview of a status page without saving it.
 #[utoipa::path(post, path = "/status-pages/preview", tag = "status pages", operation_id = "preview_status_page",
     request_body = PageBody, responses((status = 200, body = PreviewView)))]
 async fn preview(
@@ -104,7 +104,8 @@ async fn get(
     resource::get::<types::StatusPage>(&api, caller, id).await
 }
 
-/// Changes a status page. Visitors see it within 15 seconds. After a new name, the old address redirects.
+/// Updates a status page. Changes are visible to visitors within 15 seconds. If the page is
+/// renamed, its old URL redirects to the new one.
 #[utoipa::path(patch, path = "/status-pages/{id}", tag = "status pages", operation_id = "change_status_page",
     params(("id" = Uuid, Path, description = "The page"),
         ("If-Match" = Option<String>, Header, description = "The ETag that you read. The answer is 412 if it has changed")),

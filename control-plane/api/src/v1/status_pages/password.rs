@@ -1,4 +1,4 @@
-//! Turns the password of a request into its hash.
+//! Validates and hashes status page passwords.
 
 use crate::{Api, Problem};
 use hyperverge_control_base::clock;
@@ -6,8 +6,10 @@ use hyperverge_control_core::status_page::{PagePassword, PasswordChange};
 use hyperverge_control_services::auth::password;
 use hyperverge_protocol::problem::FieldProblem;
 
-/// The hash to store, if the request sets a password. The same password keeps its hash, so that a file
-/// changes nothing and visitors stay admitted.
+/// Returns the password hash to store, or `None` if the request doesn't set a valid password.
+///
+/// An unchanged password keeps its existing hash, so that reapplying a file is a no-op and visitors
+/// stay signed in.
 pub(super) async fn hashed(
     api: &Api,
     (text, remove): (Option<String>, Option<bool>),
@@ -22,11 +24,13 @@ pub(super) async fn hashed(
         problems.push(problem);
         return Ok(None);
     }
+
     if let Some(stored) = stored
         && api.passwords.matches(text.clone(), Some(stored.hash.clone()), false).await?
     {
         return Ok(Some(stored.clone()));
     }
+
     let hash = api.passwords.hash(text).await?;
     Ok(Some(PagePassword { hash, set_at: clock::wall_ms() }))
 }

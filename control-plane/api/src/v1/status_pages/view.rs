@@ -1,4 +1,4 @@
-//! The rules of a status page that need the database, and its answer.
+//! The API representation of status pages, and the validation that requires database access.
 
 use super::body::{PageBody, StatusPageChange, each};
 use crate::precondition::{digest, etag, etag_in_state, with_source};
@@ -45,7 +45,7 @@ impl View for types::StatusPage {
     ) -> Result<Vec<FieldProblem>, StoreError> {
         let mut problems = row.page.check();
         if !is_slug(&row.page.name) {
-            // Released versions took any name. Such a page can keep it.
+            // Older versions accepted any name, so only reject an invalid name if it has changed.
             let stored = STATUS_PAGES.get(at.tx, at.caller.organisation, row.id).await?;
             if stored.is_none_or(|stored| stored.page.name != row.page.name) {
                 problems.push(FieldProblem::new("name", NAME_RULE));
@@ -54,11 +54,13 @@ impl View for types::StatusPage {
         if !problems.is_empty() {
             return Ok(problems);
         }
+
         if let Some(host) = &row.page.host
             && status_pages::at_host(at.tx, host).await?.is_some_and(|id| id != row.id)
         {
             problems.push(FieldProblem::new("host", "is the host of another status page"));
         }
+
         let stored = STATUS_PAGES.get(at.tx, at.caller.organisation, row.id).await?;
         let stored = stored.map(|stored| stored.page).unwrap_or_default();
         problems.extend(unknown_names(at, &row.page, &stored).await?);
@@ -85,6 +87,7 @@ impl View for types::StatusPage {
             monitors::ids_of(at.tx, at.caller.organisation, named.into_iter().collect()).await?;
         let is_unknown = |name: &String| !known.contains_key(name);
         let owners = at.owners("StatusPage", &rows).await?;
+
         let show = |stored: StoredPage| Self {
             source: owners.get(&stored.id).cloned(),
             id: stored.id.as_uuid(),
@@ -120,7 +123,8 @@ impl View for types::StatusPage {
     }
 }
 
-/// The monitors and regions that `page` names, and that do not exist. It may keep those of `stored`.
+/// Returns an error for each unknown monitor or region that `page` references. References that are
+/// already in `stored` are allowed.
 async fn unknown_names(
     at: &mut Context<'_>,
     page: &StatusPage,
@@ -129,6 +133,7 @@ async fn unknown_names(
     let (organisation, named, kept) = (at.caller.organisation, page.monitors(), stored.monitors());
     references::hold(at.tx, organisation, named.difference(&kept).cloned().collect()).await?;
     let known = monitors::ids_of(at.tx, organisation, named.into_iter().collect()).await?;
+
     let mut problems = Vec::new();
     for (field, part) in page.part_fields() {
         for (place, name) in part.monitors.iter().enumerate() {
@@ -138,6 +143,7 @@ async fn unknown_names(
             }
         }
     }
+
     for (place, one) in page.response_times.iter().enumerate() {
         let is_kept = stored.response_times.iter().any(|it| it.region == one.region);
         if !is_kept && regions::by_name(at.tx, organisation, &one.region).await?.is_none() {
@@ -148,7 +154,7 @@ async fn unknown_names(
     Ok(problems)
 }
 
-/// Gives the new name of a region to the pages that show its response times.
+/// Updates the status pages that show response times for a renamed region.
 pub(in crate::v1) async fn follow_region(
     tx: &mut Tx,
     caller: Caller,
@@ -158,6 +164,7 @@ pub(in crate::v1) async fn follow_region(
     let mut pages =
         STATUS_PAGES.list(tx, organisation, None, limits::STATUS_PAGES, Vec::new()).await?;
     pages.retain(|one| one.page.response_times.iter().any(|it| it.region == from));
+
     for listed in pages {
         let Some(before) = STATUS_PAGES.lock(tx, organisation, listed.id).await? else { continue };
         let mut row = before.clone();

@@ -1,4 +1,4 @@
-//! Passwords and second factors: what their changes end, and who hears of them.
+//! Tests for auditing sign-ins and exporting the audit log.
 
 use crate::support::people::sign_in;
 use crate::support::provider::{Company, OWNER};
@@ -32,6 +32,7 @@ async fn export_has_each_entry_of_several_parts_once() {
         audit::refused_sign_in(&mut tx, &author, audit::Diff::default()).await.unwrap();
     }
     tx.commit().await.unwrap();
+
     let text = app.get("/api/v1/audit-log/export", &owner).await.expect(200).text;
     let actor = |line: &str| {
         serde_json::from_str::<Value>(line).unwrap()["actor"].as_str()?.parse::<u32>().ok()

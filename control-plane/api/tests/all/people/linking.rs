@@ -1,4 +1,4 @@
-//! Which account a person of the provider gets.
+//! Tests for mapping SSO identities to accounts.
 
 use crate::support::people::sign_in;
 use crate::support::provider::{Company, OWNER, person};
@@ -82,6 +82,7 @@ async fn without_passwords_only_the_provider_signs_in() {
     let session = app.login(OWNER).await;
     let body = json!({ "email": "guest@example.com", "role": "viewer" });
     let invited = app.post("/api/v1/people", &company.owner, body).await.expect(201).json();
+
     company.configure(|oidc| oidc.passwords = false);
     sign_in(app, OWNER, PASSWORD, "").await.expect(403);
     app.post("/auth/refresh", "", json!({ "refresh_token": session["refresh_token"] }))

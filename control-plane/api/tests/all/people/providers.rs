@@ -1,4 +1,5 @@
-//! What real providers send, and what the daily check makes of their answers.
+//! Tests for the claim formats of real OIDC providers, and for the daily revalidation of SSO
+//! accounts.
 
 use crate::support::provider::{ANN, with_ann};
 use crate::support::provider::{Company, OWNER, person};
@@ -27,6 +28,7 @@ async fn claims_of_each_provider_give_a_role_or_a_clear_refusal() {
     };
     let overage = json!({ "groups": null, "_claim_names": { "groups": "src1" } });
     let none = Value::Null;
+
     for (id_token, user_info, expected) in [
         (thin("okta"), person("okta", &["dev"]), "editor"),
         (json!({ "sub": "authelia" }), person("authelia", &["dev"]), "editor"),
@@ -75,6 +77,7 @@ async fn role_by_hand_stays_without_groups() {
         |domain: &str| json!({ "sub": "1", "email": ANN, "email_verified": true, "hd": domain });
     company.sign_in(google("example.org")).await.unwrap_err();
     company.sign_in(google("example.com")).await.unwrap();
+
     let path = company.path_of(ANN).await;
     company
         .app
@@ -96,6 +99,7 @@ async fn failing_provider_revokes_nothing() {
         company.script().failure = Some(failure);
         company.next_day().await;
     }
+
     {
         let mut script = company.script();
         (script.failure, script.id_token, script.user_info) =
@@ -104,7 +108,8 @@ async fn failing_provider_revokes_nothing() {
     company.next_day().await;
     assert_eq!(company.role(&token).await, "admin");
     assert_eq!(company.member(ANN).await["standing"], "unconfirmed");
-    // The token that the failed check got is the one that works.
+
+    // The next check must use the rotated refresh token that the failed check received.
     company.say(person("ann", &["ops"]));
     company.next_day().await;
     assert_eq!(company.member(ANN).await["standing"], "confirmed");
@@ -128,6 +133,7 @@ async fn owner_stays_when_the_provider_refuses() {
     company.next_day().await;
     assert_eq!(company.role(&company.owner).await, "owner");
     assert_eq!(company.member(OWNER).await["standing"], "unconfirmed");
+
     company.execute("UPDATE users SET role = 'admin'").await;
     company.next_day().await;
     assert_eq!(company.role(&company.owner).await, "", "a former owner has no exception");

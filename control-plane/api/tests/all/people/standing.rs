@@ -1,4 +1,4 @@
-//! Each kind of credential against each change of a person's standing.
+//! Tests how each kind of credential is affected by each kind of account change.
 
 use crate::support::people::{NEXT, token_of};
 use crate::support::provider::{Company, person};
@@ -27,10 +27,15 @@ enum Change {
     LeftTheProvider,
 }
 
-/// What a token may do afterwards, or `works`, or `ends`. Linking to the provider ends a reset link.
+/// The expected state of each credential after each change: its effective role, `works` (still
+/// valid) or `ends` (revoked).
+///
+/// Linking an account to the SSO provider revokes its password reset link.
 #[rustfmt::skip]
 const TABLE: [(Change, [&str; 9]); 8] = [
-    //                              session  refresh  token     its token invitation by token enrolment by token reset link
+    // Columns: session, refresh token, API token, API token created by that token, two invitations
+    // and two enrolment tokens (one of each created by the user and one by a token), and reset
+    // link.
     (Change::None,                  ["admin", "works", "admin",  "admin",  "works", "works", "works", "works", "works"]),
     (Change::Demoted,               ["ends",  "ends",  "viewer", "viewer", "ends",  "ends",  "ends",  "ends",  "works"]),
     (Change::Removed,               ["ends",  "ends",  "ends",   "ends",   "ends",  "ends",  "ends",  "ends",  "ends"]),
@@ -41,7 +46,7 @@ const TABLE: [(Change, [&str; 9]); 8] = [
     (Change::LeftTheProvider,       ["ends",  "ends",  "ends",   "ends",   "ends",  "ends",  "ends",  "ends",  "ends"]),
 ];
 
-/// All that an admin holds and issued.
+/// Every kind of credential that an admin can hold or issue.
 struct Credentials {
     session: Value,
     tokens: [String; 2],
@@ -56,6 +61,7 @@ async fn issue_everything(company: &Company, id: UserId, email: &str) -> Credent
     let access = session["access_token"].as_str().unwrap();
     let first = company.api_token(access, "admin").await;
     let second = company.api_token(&first, "admin").await;
+
     let (mut invitations, mut enrollment_tokens) = (Vec::new(), Vec::new());
     for bearer in [access, &second] {
         let body = json!({ "email": format!("{}@example.com", clock::new_id::<Uuid>()), "role": "viewer" });
@@ -65,6 +71,7 @@ async fn issue_everything(company: &Company, id: UserId, email: &str) -> Credent
         let made = app.post("/api/v1/enrollment-tokens", bearer, json!({ "region": "eu" })).await;
         enrollment_tokens.push(made.expect(201).json()["id"].as_str().unwrap().parse().unwrap());
     }
+
     let (reset, hash) = opaque::LINK.mint(&mut clock::rng());
     let (organisation_id, email, role) = (company.organisation, email.to_owned(), Role::Admin);
     let link = Link {
@@ -105,6 +112,7 @@ async fn make_change(company: &Company, change: Change, email: &str) {
         }
         _ => company.script().refresh_token = Some(name.to_owned()),
     }
+
     company.sign_in(person(name, &["ops"])).await.unwrap();
     match change {
         Change::GroupChanged => drop(company.sign_in(person(name, &["dev"])).await.unwrap()),
@@ -130,6 +138,7 @@ async fn try_everything(company: &Company, held: &Credentials) -> Vec<String> {
     };
     let post =
         async |path: &str, body: Value| word(app.post(path, "", body).await.status.is_success());
+
     let mut found = vec![
         role(held.session["access_token"].as_str().unwrap()).await,
         post("/auth/refresh", json!({ "refresh_token": held.session["refresh_token"] })).await,
@@ -139,6 +148,7 @@ async fn try_everything(company: &Company, held: &Credentials) -> Vec<String> {
     for token in &held.invitations {
         found.push(post("/api/v1/auth/join", json!({ "token": token, "password": NEXT })).await);
     }
+
     let mut tx = app.shared.store.read().await.unwrap();
     let now = tx.now().await.unwrap();
     let open = tokens::open(&mut tx, company.organisation, now).await.unwrap();
@@ -185,7 +195,9 @@ async fn token_that_is_taken_over_outlasts_its_creator() {
     app.call(Method::PATCH, &path, owner, json!({ "role": "editor" })).await.expect(204);
     take_over(1).await;
     app.call(Method::DELETE, &path, owner, Value::Null).await.expect(204);
-    // The token of the demoted person does not get its role back, and what both issued ends.
+
+    // The token transferred after the demotion keeps its reduced role. Invitations and enrolment
+    // tokens are revoked, whether the user or a token issued them.
     let expected = ["ends", "ends", "editor", "admin", "ends", "ends", "ends", "ends", "ends"];
     assert_eq!(try_everything(&company, &held).await, expected);
 }
@@ -200,6 +212,7 @@ async fn invitation_of_an_owner_ends_when_its_sender_becomes_admin() {
         let body = json!({ "email": format!("new-{role}@example.com"), "role": role });
         app.post("/api/v1/people", &second, body).await.expect(201);
     }
+
     let path = company.path_of(&email).await;
     app.call(Method::PATCH, &path, &company.owner, json!({ "role": "admin" })).await.expect(204);
     let invited = &app.get("/api/v1/people", &company.owner).await.json()["invited"];

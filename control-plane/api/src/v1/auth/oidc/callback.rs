@@ -1,4 +1,4 @@
-//! `GET /auth/oidc/callback`: the browser comes back from the provider.
+//! `GET /auth/oidc/callback`, which handles the redirect back from the SSO provider.
 
 use super::super::{client_of, cookie, issue};
 use super::journey_of;
@@ -19,7 +19,7 @@ use hyperverge_control_store::{Tx, login_sessions, organisations};
 use hyperverge_logging::warn;
 use serde::Deserialize;
 
-/// Error codes of RFC 6749, each in words.
+/// User-facing descriptions of OAuth 2.0 error codes (RFC 6749).
 const REFUSALS: [(&str, &str); 4] = [
     ("access_denied", "you or the provider denied access"),
     ("server_error", "it has an internal error"),
@@ -27,7 +27,7 @@ const REFUSALS: [(&str, &str); 4] = [
     ("invalid_scope", "it does not know a scope of `[oidc] scopes`"),
 ];
 
-/// The parameters that the provider adds when it sends a person back.
+/// The query parameters that the provider adds to the callback URL.
 #[derive(Deserialize, utoipa::IntoParams)]
 #[into_params(parameter_in = Query)]
 pub(in crate::v1) struct Returned {
@@ -37,7 +37,7 @@ pub(in crate::v1) struct Returned {
     error: Option<String>,
 }
 
-/// Completes the sign-in when the browser comes back from the provider, and opens the console.
+/// Completes an SSO sign-in and redirects to the console.
 #[utoipa::path(get, path = "/auth/oidc/callback", tag = "auth", operation_id = "finish_oidc", security(()),
     params(Returned),
     responses((status = 303, description = "To the console, with the session or the reason for the failure")))]
@@ -50,6 +50,7 @@ pub(in crate::v1) async fn callback(
     let journey = journey_of(&api, &headers);
     let is_linking = journey.as_ref().is_some_and(|journey| journey.linking.is_some());
     let page = if is_linking { "/ui/settings" } else { "/ui/" };
+
     match finish(&api, network, &headers, journey, returned).await? {
         Ok(session) => Ok((session, Redirect::to(page)).into_response()),
         Err(why) => {
@@ -68,7 +69,8 @@ async fn finish(
     returned: Returned,
 ) -> Result<Result<HeaderMap, String>, Problem> {
     let Returned { state: Some(state), code: Some(code), .. } = returned else {
-        // Anybody can send any text here, so only known codes are shown.
+        // Only display known error codes, because an attacker can put arbitrary text in this
+        // parameter.
         let why = returned.error.as_deref();
         let known = REFUSALS.iter().find(|(word, _)| Some(*word) == why);
         let words = known.map_or("it gave no known reason", |(_, words)| words);
@@ -77,6 +79,7 @@ async fn finish(
     let Some(journey) = journey.filter(|journey| journey.is_answered_by(&state)) else {
         return Ok(Err("this sign-in took too long or began in another browser".to_owned()));
     };
+
     let asking = async {
         let provider = Provider::discover(&api.shared).await?;
         Ok::<_, oidc::OidcError>((provider.finish(&journey, code).await?, provider.settings))
@@ -85,6 +88,7 @@ async fn finish(
         Ok(answer) => answer,
         Err(why) => return Ok(Err(why.to_string())),
     };
+
     let mut tx = api.shared.store.begin().await?;
     let Some(organisation) = oidc::organisation(&mut tx, &settings).await? else {
         let why = "the sign-in provider has no organisation: register first, or check that \
@@ -96,6 +100,7 @@ async fn finish(
     if linking.is_none() && journey.linking.is_some() {
         return Ok(Err("the session that asked for this link has ended".to_owned()));
     }
+
     let (shared, statement, settings) = (&api.shared, &statement, &settings);
     let arrival = Arrival { shared, settings, organisation, statement, network, linking };
     let mut mails = Vec::new();
@@ -114,22 +119,24 @@ async fn finish(
         }
         Err(why) => Err(record_refusal(&mut tx, &arrival, why).await?),
     };
+
     tx.commit().await?;
     mails.into_iter().for_each(|mail| send_account_mail_later(shared, mail));
     Ok(outcome)
 }
 
-/// The person who asked for a link, if their session goes on.
+/// Returns the user who asked to link their account, provided that their session is still active.
 async fn linking_person(
     tx: &mut Tx,
     linking: Option<(OrganisationId, UserId, SessionId)>,
 ) -> Result<Option<User>, Problem> {
     let Some((organisation, user, family)) = linking else { return Ok(None) };
     let standing = login_sessions::standing(tx, organisation, user, family).await?;
-    Ok(users::get(tx, organisation, user).await?.filter(|_| standing.is_some()))
+    let account = users::get(tx, organisation, user).await?;
+    Ok(if standing.is_some() { account } else { None })
 }
 
-/// Writes a refusal to the audit log, and returns its text for the person.
+/// Records a rejected sign-in in the audit log, and returns the message to show the user.
 async fn record_refusal(
     tx: &mut Tx,
     arrival: &Arrival<'_>,
@@ -146,6 +153,7 @@ async fn record_refusal(
         changes,
     )
     .await?;
+
     Ok(match why {
         Refusal::NotLinked => format!("{why} to the subject {subject}"),
         _ => why.to_string(),

@@ -1,4 +1,4 @@
-//! `/auth/oidc`: signs in through an OpenID Connect provider.
+//! Single sign-on (SSO) through an OpenID Connect provider.
 
 pub(super) mod callback;
 
@@ -19,20 +19,20 @@ use serde::Serialize;
 
 const PLACE: &[u8] = b"oidc-journey";
 
-/// Ways to sign in.
+/// The available sign-in methods.
 #[derive(Serialize, utoipa::ToSchema)]
 pub(super) struct SignInMethods {
-    /// The name of the sign-in provider. Null if none is set up.
+    /// The name of the SSO provider. Null if SSO is not configured.
     provider: Option<String>,
-    /// Whether the people of the provider's organisation may sign in with a password.
+    /// Whether users in the organisation that uses SSO may also sign in with a password.
     passwords: bool,
-    /// Whether nobody has registered yet.
+    /// Whether the installation is still waiting for its first user to register.
     first_user: bool,
-    /// Whether that registration needs the `setup_code` which the installation has printed.
+    /// Whether the first registration requires the `setup_code` printed by the installation.
     needs_setup_code: bool,
 }
 
-/// Returns the ways to sign in.
+/// Returns the available sign-in methods.
 #[utoipa::path(get, path = "/auth/methods", tag = "auth", operation_id = "get_sign_in_methods", security(()),
     responses((status = 200, body = SignInMethods)))]
 pub(super) async fn methods(State(api): State<Api>) -> Result<Json<SignInMethods>, Problem> {
@@ -45,7 +45,7 @@ pub(super) async fn methods(State(api): State<Api>) -> Result<Json<SignInMethods
     Ok(Json(SignInMethods { provider, passwords: oidc.passwords, first_user, needs_setup_code }))
 }
 
-/// Sends the browser to the sign-in provider.
+/// Redirects the browser to the SSO provider.
 #[utoipa::path(get, path = "/auth/oidc/begin", tag = "auth", operation_id = "begin_oidc", security(()),
     responses((status = 303, description = "To the provider"), (status = 404, description = "No provider is set up")))]
 pub(super) async fn begin(State(api): State<Api>) -> Result<Response, Problem> {
@@ -56,7 +56,7 @@ pub(super) async fn begin(State(api): State<Api>) -> Result<Response, Problem> {
     Ok((cookie, Redirect::to(&url)).into_response())
 }
 
-/// The cookie and the URL with which a browser goes to the provider.
+/// Starts an OIDC sign-in. Returns the state cookie and the provider URL to redirect to.
 pub(in crate::v1) async fn begin_journey(
     api: &Api,
     linking: Option<(OrganisationId, UserId, SessionId)>,
@@ -71,7 +71,7 @@ pub(in crate::v1) async fn begin_journey(
     Ok((cookie::journey(&sealed, JOURNEY, api.is_https()), url))
 }
 
-/// The journey in the cookie of a browser that comes back.
+/// Decrypts the sign-in state from a callback request's cookie.
 fn journey_of(api: &Api, headers: &HeaderMap) -> Option<Journey> {
     let sealed = URL_SAFE_NO_PAD.decode(cookie::read_journey(headers)?).ok()?;
     serde_json::from_slice(&api.shared.keys.open_sealed(PLACE, &sealed).ok()?).ok()

@@ -1,11 +1,12 @@
-//! What to do about a refusal in a test, where the monitor cannot simply be sent again.
+//! Adds hints to validation errors from deployment tests, where the user can't simply resubmit the
+//! monitor.
 
 use hyperverge_protocol::problem::FieldProblem;
 
 const OWN_SECRET: &str =
     "test its file with `hyperverge test -f`, with the value or `${VARIABLE}` there";
 
-/// A part of a rule, and the way that works.
+/// Pairs of an error message substring and the hint to append when it matches.
 const ADVICE: [(&str, &str); 5] = [
     ("must be given again", OWN_SECRET),
     ("must be the secret itself", OWN_SECRET),

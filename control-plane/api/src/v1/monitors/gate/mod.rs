@@ -1,7 +1,8 @@
-//! `POST /tests`: checks many monitors now, as the gate of a deployment. Stores nothing.
+//! `POST /tests`: checks many monitors on demand, for use as a deployment gate. Results are not
+//! recorded.
 //!
-//! Each monitor is a trial. An agent takes only a few of those at once, so they wait for their turn
-//! (`store/src/trials/orders.rs`).
+//! Each monitor is a separate test run. Agents limit concurrent test runs, so the rest are queued
+//! (see `store/src/trials/orders.rs`).
 
 mod advice;
 mod progress;
@@ -33,10 +34,12 @@ use hyperverge_protocol::monitor::{Kind, MonitorSpec};
 use progress::{Progress, Waiting};
 use selection::{Selected, select};
 
-/// Checks monitors now, once from each of their regions. Changes no result, incident or uptime.
+/// Checks monitors immediately, once from each of their regions, without affecting stored results,
+/// incidents or uptime.
 ///
-/// With `Accept: application/x-ndjson`, each line has the monitors that have ended since the line
-/// before. Without it, the test must end within 30 seconds.
+/// With `Accept: application/x-ndjson`, the response is streamed, and each line lists the monitors
+/// that finished since the previous line. Without streaming, the test must finish within 30
+/// seconds.
 #[utoipa::path(post, path = "/tests", tag = "monitors", operation_id = "test_monitors",
     request_body = NewTest,
     responses((status = 200, body = TestResult), (status = 429, description = "Too many monitors in this minute")))]
@@ -51,6 +54,7 @@ pub(super) async fn test(
     let base = base.map_err(|rule| Problem::field("base_url", rule))?;
     let (organisation, test_id) = (caller.organisation, clock::new_id());
     let given = unstored(&api, caller, std::mem::take(&mut wanted.secrets)).await?;
+
     let (_bulk, mut tx) = api.bulk_writes.begin(&api.shared.store).await?;
     let selected = select(&mut tx, &api, organisation, wanted).await?;
     let (now, total) = (tx.now().await?, selected.len());
@@ -59,6 +63,7 @@ pub(super) async fn test(
         return Err(Problem::too_many_requests(MINUTE / 4));
     }
     trials::forget(&mut tx, organisation, now - millis(MINUTE)).await?;
+
     let fleet = assignments::fleet(&mut tx, organisation).await?;
     let (mut ended, mut waiting) = (Vec::new(), Vec::new());
     for one in selected {
@@ -67,6 +72,7 @@ pub(super) async fn test(
             ended.push(item);
             continue;
         };
+
         let (agents, missing) = choose(&fleet, &spec);
         let new = NewTrial {
             organisation_id: organisation,
@@ -89,6 +95,7 @@ pub(super) async fn test(
     }
     tx.commit().await?;
     api.shared.wake.trials.notify_one();
+
     let progress = Progress { api: api.clone(), organisation, test_id, total, ended, waiting };
     Ok(match takes_lines(&headers) {
         true => ([(CONTENT_TYPE, LINES)], progress.lines()).into_response(),
@@ -96,7 +103,8 @@ pub(super) async fn test(
     })
 }
 
-/// The item of a monitor, and its specification with its secrets if it can be checked.
+/// Prepares a monitor for testing. Returns its result entry and, if the monitor can be checked, its
+/// specification with secrets resolved.
 async fn prepare(
     tx: &mut Tx,
     api: &Api,
@@ -115,6 +123,7 @@ async fn prepare(
         Ok(draft) => draft,
         Err(errors) => return Ok((TestedMonitor { errors, ..item }, None)),
     };
+
     let is_moved = base.is_none_or(|base| move_monitor(&mut draft.value, base));
     item.target = redact_target(&draft.value.target);
     let skipped = match &draft.value {
@@ -126,6 +135,7 @@ async fn prepare(
     if let Some(why) = skipped {
         return Ok((TestedMonitor { skipped: Some(why.to_owned()), ..item }, None));
     }
+
     let stored = stored.as_ref().map(|(id, spec)| (*id, spec));
     let filled = match judge(draft, stored.map(|(_, spec)| spec)).judge(Vec::new()) {
         Ok(spec) => secrets::require_with(tx, api, caller, &spec, (stored, given)).await,

@@ -1,4 +1,5 @@
-//! The answer to a test: all at once, or line by line as its monitors end.
+//! Collects deployment test results, either as a single response or as an NDJSON stream as monitors
+//! finish.
 
 use crate::limits::{TEST_LINE, TEST_POLL};
 use crate::v1::monitors::asked::view;
@@ -11,24 +12,24 @@ use hyperverge_control_core::ids::{OrganisationId, TrialId};
 use hyperverge_control_store::trials;
 use hyperverge_protocol::monitor::Quorum;
 
-/// A monitor whose agents were asked.
+/// A monitor under test that is waiting for results from agents.
 pub(super) struct Waiting {
-    /// The id of its trial.
+    /// The test run ID.
     pub(super) id: TrialId,
     pub(super) item: TestedMonitor,
     pub(super) quorum: Quorum,
     pub(super) trace_url: Option<String>,
-    /// Regions without an agent that can check it.
+    /// Regions with no agent able to run the check.
     pub(super) missing: Vec<MissingRegion>,
 }
 
-/// A running test.
+/// The state of a running deployment test.
 pub(super) struct Progress {
     pub(super) api: Api,
     pub(super) organisation: OrganisationId,
     pub(super) test_id: TrialId,
     pub(super) total: usize,
-    /// Those that the client has not got yet.
+    /// Finished monitors that have not yet been sent to the client.
     pub(super) ended: Vec<TestedMonitor>,
     pub(super) waiting: Vec<Waiting>,
 }
@@ -53,7 +54,7 @@ impl Progress {
         }))
     }
 
-    /// Waits until monitors have ended, but not for long.
+    /// Waits for the next batch of finished monitors. Returns an empty batch after a short timeout.
     async fn next(&mut self) -> Result<TestResult, Problem> {
         let began = clock::monotonic();
         while self.ended.is_empty() && began.elapsed() < TEST_LINE {

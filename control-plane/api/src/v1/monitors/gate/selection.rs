@@ -1,4 +1,4 @@
-//! Finds the monitors of a test.
+//! Selects the monitors to include in a deployment test.
 
 use crate::input::JsonBody;
 use crate::problem::shortened;
@@ -14,16 +14,18 @@ use hyperverge_protocol::monitor::MonitorSpec;
 use hyperverge_protocol::problem::FieldProblem;
 use std::collections::BTreeMap;
 
-/// A monitor to check.
+/// A monitor selected for testing.
 pub(super) struct Selected {
     pub(super) name: String,
-    /// It may have markers in place of secrets.
+    /// The parsed specification, which may contain placeholders instead of secrets.
     pub(super) draft: Result<Draft<MonitorSpec>, Vec<FieldProblem>>,
-    /// The stored monitor of that name, with its secrets.
+    /// The ID and decrypted specification of the stored monitor with the same name, if any.
     pub(super) stored: Option<(MonitorId, MonitorSpec)>,
 }
 
-/// Returns an error if a name is unknown, or if there are no monitors or too many.
+/// Resolves the request's names, labels and inline specifications to a list of monitors.
+///
+/// Returns an error if a name is unknown, or if the selection is empty or too large.
 pub(super) async fn select(
     tx: &mut Tx,
     api: &Api,
@@ -35,6 +37,7 @@ pub(super) async fn select(
     if wanted.monitors.len() + wanted.specs.len() > TESTED_MONITORS {
         return Err(too_many("monitors"));
     }
+
     let mut found = BTreeMap::new();
     for (index, name) in wanted.monitors.iter().enumerate() {
         let unknown =
@@ -42,6 +45,7 @@ pub(super) async fn select(
         let monitor = find(tx, organisation, name).await?.ok_or_else(unknown)?;
         found.insert(monitor.spec.name.clone(), monitor);
     }
+
     if !wanted.labels.is_empty() {
         let labels = wanted
             .labels
@@ -52,6 +56,7 @@ pub(super) async fn select(
         let page = monitors_found::page(tx, organisation, &filter, "", limit).await?;
         found.extend(page.into_iter().map(|monitor| (monitor.spec.name.clone(), monitor)));
     }
+
     let whole = |monitor: &Monitor| {
         Some((monitor.id, monitor.whole_spec(&api.shared.keys, organisation).ok()?))
     };
@@ -61,6 +66,7 @@ pub(super) async fn select(
             (whole(&monitor), Draft { value: monitor.spec, problems: Vec::new() });
         selected.push(Selected { name, draft: Ok(draft), stored });
     }
+
     for (index, spec) in wanted.specs.into_iter().enumerate() {
         if !spec.is_object() {
             return Err(Problem::field(format!("specs[{index}]"), "must be an object"));
@@ -73,6 +79,7 @@ pub(super) async fn select(
         };
         selected.push(Selected { name, draft, stored });
     }
+
     match selected.len() {
         0 => Err(Problem::field("labels", "must match a monitor, or give `monitors` or `specs`")),
         count if count > TESTED_MONITORS => Err(too_many("labels")),
