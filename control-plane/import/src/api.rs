@@ -1,4 +1,5 @@
-//! What only the import of an API needs: its prefix, and what a later import compares.
+//! Helpers for importing API descriptions: name prefixes, and the data used to compare a re-import
+//! with earlier output.
 
 use crate::draft::Draft;
 use crate::imported::{Imported, slug};
@@ -8,11 +9,11 @@ use serde_json::Value;
 use std::collections::BTreeSet;
 use url::Url;
 
-/// A monitor as its file has it.
+/// An imported monitor, in the form that is written to a resource file.
 #[derive(Debug)]
 pub struct ImportedMonitor {
     pub name: String,
-    /// What the source calls it, such as `GET /orders`.
+    /// The name of the entry in the source document, such as `GET /orders`.
     pub origin: String,
     pub resource: Value,
 }
@@ -26,7 +27,8 @@ impl Imported {
         })
     }
 
-    /// Who gets the credentials of the monitors: the origins of their requests, and their token URLs.
+    /// Returns every destination that receives the monitors' credentials: request origins and OAuth
+    /// 2.0 token URLs.
     pub fn receivers(&self) -> BTreeSet<String> {
         let mut receivers = BTreeSet::new();
         for Draft { spec, .. } in &self.monitors {
@@ -38,7 +40,8 @@ impl Imported {
         receivers
     }
 
-    /// The beginning of the names and variables of an API. Warns if other APIs may have the same.
+    /// Chooses the prefix for an API's monitor and variable names, and warns if it might collide
+    /// with another API's prefix.
     pub(super) fn prefix(&mut self, given: Option<&str>, title: &str) -> String {
         const COMMON: [&str; 6] =
             ["api", "fastapi", "monitor", "new-collection", "openapi-definition", "swagger"];

@@ -1,4 +1,4 @@
-//! Converts the notification services of another program to channels.
+//! Converts another tool's notification providers to channels.
 
 use super::draft::has_variable;
 use super::imported::title;
@@ -10,19 +10,20 @@ use std::collections::BTreeMap;
 #[derive(Debug, Serialize)]
 #[serde(tag = "kind")]
 pub(super) struct Channel {
-    /// It is set when the channel is added to the others.
+    /// The channel name, assigned when the channel is added to the import.
     pub(super) name: String,
     r#type: &'static str,
     config: BTreeMap<&'static str, String>,
-    /// Always false, so that only the monitors that name the channel notify it.
+    /// Always `false`, so that the channel is only notified by monitors that reference it.
     default: bool,
     pub(super) enabled: bool,
-    /// Whether `${NAME}` in its texts is a variable.
+    /// Whether `${NAME}` in the configuration is a variable reference rather than literal text.
     #[serde(skip)]
     pub(super) has_variables: bool,
 }
 
-/// The program's word for a service, the kind of channel, and each field with the program's key.
+/// Maps a notification provider to a channel, as
+/// `(provider name, channel kind, [(channel field, source key)])`.
 pub(super) type Service = (&'static str, &'static str, &'static [(&'static str, &'static str)]);
 
 impl Channel {
@@ -32,6 +33,7 @@ impl Channel {
             "" => "a notification without a type: create a channel for it".to_owned(),
             _ => format!("a notification by `{word}`: create a channel, such as a `custom` one"),
         })?;
+
         let values = fields.iter().map(|(field, key)| (*field, title(settings, key, "")));
         let mut config: BTreeMap<_, _> = values.filter(|(_, value)| !value.is_empty()).collect();
         if let Some(topic) = config.remove("topic") {
@@ -43,19 +45,22 @@ impl Channel {
             let region = if config.remove("region").as_deref() == Some("eu") { ".eu" } else { "" };
             config.insert("url", format!("https://api{region}.opsgenie.com"));
         }
+
         let name = String::new();
         Ok(Self { name, r#type: kind, config, default: false, enabled: true, has_variables: false })
     }
 
-    /// `Err` says why `apply` would refuse the channel.
+    /// Validates the channel, returning the reason if `apply` would reject it.
     pub(super) fn check(&self) -> Result<(), String> {
         if self.config.get("url").is_some_and(|url| url.starts_with("http:")) {
             return Err(
                 "its channel: create it yourself, because `http` needs `[egress] allow`".into()
             );
         }
+
         let kind = self.r#type.parse::<ChannelKind>().map_err(|rule| rule.to_string())?;
-        // Only `apply` knows the value of a variable.
+        // Ignore errors in fields that contain a variable, because its value is unknown until
+        // `apply` runs.
         let waits = |field: &str| {
             let has_it =
                 |(name, text): (&&str, &String)| field.contains(name) && has_variable(text);

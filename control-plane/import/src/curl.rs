@@ -1,4 +1,4 @@
-//! Converts one curl command. `hyperverge_protocol::curl` reads it, as it does for the console.
+//! Imports a curl command, using the same parser as the console (`hyperverge_protocol::curl`).
 
 use super::draft::Draft;
 use super::file;
@@ -8,16 +8,16 @@ use hyperverge_protocol::curl::{self, COMMAND_BYTES, Conversion};
 use std::io::Read;
 use std::path::Path;
 
-/// The most input that is read. It holds the longest command also as UTF-16.
+/// Maximum input size, large enough for the longest allowed command encoded as UTF-16.
 const INPUT_BYTES: u64 = 2 * COMMAND_BYTES as u64 + 2;
 
-/// Options of `import curl`.
+/// Options for `import curl`.
 #[derive(Debug, clap::Args)]
 pub struct Options {
-    /// The command in quotes, or a file that has it. The default is standard input.
+    /// A quoted curl command, or a file containing one. Defaults to standard input.
     #[arg(value_name = "COMMAND_OR_FILE", default_value = "-", hide_default_value = true)]
     source: String,
-    /// The monitor's name. The default is made of the host and the path.
+    /// Name of the monitor. Defaults to a name derived from the host and path.
     #[arg(long)]
     name: Option<String>,
 }
@@ -34,6 +34,7 @@ fn command(source: &str) -> Result<String> {
         }
         _ => Box::new(std::fs::File::open(source).with_context(|| format!("reading {source}"))?),
     };
+
     let mut bytes = Vec::new();
     input.take(INPUT_BYTES + 1).read_to_end(&mut bytes).context("reading the command")?;
     if bytes.len() as u64 > INPUT_BYTES {

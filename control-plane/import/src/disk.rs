@@ -1,4 +1,4 @@
-//! Converts files and folders of this machine, for the command line.
+//! Entry points used by the CLI to import local files and directories.
 
 use crate::documents::{self, Document};
 use crate::{Imported, blackbox, file, gatus, openstatus};
@@ -20,7 +20,7 @@ pub fn openstatus(path: &Path) -> Result<Imported> {
     Ok(openstatus::convert(&file::document(path)?))
 }
 
-/// Reads a file of JSON or YAML.
+/// Reads a JSON or YAML file.
 pub fn document(path: &Path) -> Result<Value> {
     file::document(path)
 }

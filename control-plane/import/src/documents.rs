@@ -1,4 +1,4 @@
-//! Finds the configuration of a program in folders, Helm values and Kubernetes manifests.
+//! Locates a tool's configuration within directories, Helm values and Kubernetes manifests.
 
 use super::file;
 use super::imported::Imported;
@@ -8,12 +8,12 @@ use serde_json::Value;
 use std::path::{Path, PathBuf};
 use std::rc::Rc;
 
-/// The most files and folders that one import looks at.
+/// Maximum number of directory entries scanned by an import.
 const ENTRIES: usize = 20_000;
-/// How many texts within texts are searched.
+/// Maximum nesting depth when searching documents that are embedded in strings.
 const TEXT_DEPTH: usize = 2;
 
-/// A YAML document, and its file.
+/// A parsed YAML document and the path of its file.
 #[derive(Default)]
 pub(super) struct Document {
     pub(super) path: PathBuf,
@@ -21,7 +21,8 @@ pub(super) struct Document {
     pub(super) origin: Origin,
 }
 
-/// Where a document comes from. The files that it names are looked for only there.
+/// Where a document was loaded from. Any files that it references are only looked up in the same
+/// place.
 #[derive(Clone)]
 pub(super) enum Origin {
     Disk,
@@ -47,7 +48,10 @@ impl Origin {
     }
 }
 
-/// Reads files, and the YAML files below folders. One of those that is unreadable is only reported.
+/// Reads the given files, and all YAML files under the given directories.
+///
+/// An unreadable file is an error if it was listed explicitly. Otherwise it is reported and
+/// skipped.
 pub(super) fn read(paths: &[PathBuf], imported: &mut Imported) -> Result<Vec<Document>> {
     let mut documents = Vec::new();
     for given in paths {
@@ -63,7 +67,9 @@ pub(super) fn read(paths: &[PathBuf], imported: &mut Imported) -> Result<Vec<Doc
     Ok(documents)
 }
 
-/// Skips hidden names, because a mounted ConfigMap has each file again in `..data`.
+/// Recursively lists the YAML files under `dir`.
+///
+/// Hidden entries are skipped, because a mounted ConfigMap duplicates each file under `..data`.
 fn below(folder: &Path) -> Result<Vec<PathBuf>> {
     let (mut open, mut files, mut seen) = (vec![folder.to_owned()], Vec::new(), 0);
     while let Some(next) = open.pop() {
@@ -72,6 +78,7 @@ fn below(folder: &Path) -> Result<Vec<PathBuf>> {
             let entry = entry.with_context(reading)?;
             seen += 1;
             ensure!(seen <= ENTRIES, "{} has more than {ENTRIES} files", folder.display());
+
             let path = entry.path();
             if entry.file_name().to_string_lossy().starts_with('.') {
                 continue;
@@ -83,19 +90,21 @@ fn below(folder: &Path) -> Result<Vec<PathBuf>> {
             }
         }
     }
+
     files.sort();
     Ok(files)
 }
 
-/// What a program's configuration looks like.
+/// Describes how to recognise a tool's configuration within a document.
 pub(super) struct Search {
-    /// A text is read as YAML or JSON if it has one of these keys.
+    /// Strings that contain any of these keys are parsed as embedded YAML or JSON.
     pub(super) keys: &'static [&'static str],
     pub(super) is_wanted: fn(&Value) -> bool,
 }
 
 impl Search {
-    /// The outermost wanted values at any depth, also in texts such as those of a ConfigMap.
+    /// Returns the outermost matching values at any depth, including values embedded in strings
+    /// such as ConfigMap data.
     pub(super) fn run(&self, document: &Document, imported: &mut Imported) -> Vec<Value> {
         let (mut open, mut found) = (vec![(document.value.clone(), 0)], Vec::new());
         while let Some((value, depth)) = open.pop() {
@@ -130,12 +139,13 @@ impl Search {
     }
 }
 
-/// The items of a list. Anything else has none.
+/// Returns the elements of an array, or an empty slice for any other value.
 pub(super) fn items(value: &Value) -> &[Value] {
     value.as_array().map_or(&[], Vec::as_slice)
 }
 
-/// Merges objects, and appends lists. Of other values, the later one counts.
+/// Deep-merges `source` into `target`. Objects are merged, arrays are concatenated, and other
+/// values are overwritten.
 pub(super) fn merge(into: &mut Value, more: Value) {
     match (into, more) {
         (_, Value::Null) => {}

@@ -1,4 +1,4 @@
-//! A monitor while its format's module builds it.
+//! The intermediate representation of a monitor that each importer builds.
 
 use hyperverge_protocol::duration::{self, Span};
 use hyperverge_protocol::monitor::{Kind, MonitorSpec, StatusRange};
@@ -8,30 +8,33 @@ use std::collections::BTreeMap;
 
 pub(super) const ANY_STATUS: StatusRange = StatusRange { first: 100, last: 599 };
 
-/// A monitor that may still break rules.
+/// An imported monitor that has not been validated yet.
 #[derive(Debug)]
 pub(super) struct Draft {
-    /// Its name is set when it is added to the others.
+    /// The monitor specification. Its name is assigned when the draft is added to the import.
     pub(super) spec: MonitorSpec,
-    /// What could not be converted.
+    /// Descriptions of the settings that could not be converted.
     pub(super) left_out: Vec<String>,
-    /// What was converted, but needs a look.
+    /// Descriptions of settings that were converted but should be reviewed.
     pub(super) warnings: Vec<String>,
-    /// What the source calls it.
+    /// The name of the entry in the source document.
     pub(super) origin: String,
-    /// Differences that many monitors share. The report names each once.
+    /// Behavioural differences that apply to many monitors. Each is reported only once per import.
     pub(super) notes: Vec<&'static str>,
-    /// Whether `${NAME}` in its texts is a variable. Otherwise the file escapes it.
+    /// Whether `${NAME}` in strings is a variable reference. If not, it is escaped in the output.
     pub(super) has_variables: bool,
-    /// Fields that the file gets as `${NAME}`, although their type is not text.
+    /// Non-string fields that are written to the output as `${NAME}` references, keyed by field
+    /// name.
     pub(super) variables: BTreeMap<&'static str, String>,
-    /// Environment variables by name, each with the placeholder that its texts have for it.
+    /// Maps environment variable names to the placeholders that represent them in `spec`.
     pub(super) secrets: BTreeMap<String, String>,
-    /// The file's `warn.schema`. It stays out of `spec`, which is copied for each default.
+    /// The value of `warn.schema` in the output. Kept separate because `spec` is cloned repeatedly
+    /// while removing defaults.
     pub(super) schema: Option<Value>,
 }
 
-/// A duration of a format. A number without a unit means seconds.
+/// A duration in a source file, given as a literal or a variable reference. Bare numbers are in
+/// seconds.
 #[derive(Debug, Clone, Deserialize)]
 #[serde(untagged, expecting = "must be a duration such as 30s")]
 pub(super) enum Period {
@@ -44,12 +47,14 @@ fn variable<'de, D: serde::Deserializer<'de>>(deserializer: D) -> Result<String,
     text.ok_or_else(|| serde::de::Error::custom("has no variable"))
 }
 
-/// Whether `apply` puts an environment variable into the text.
+/// Returns `true` if `text` contains an unescaped `${`, which `apply` treats as an environment
+/// variable.
 pub(super) fn has_variable(text: &str) -> bool {
     text.match_indices("${").any(|(at, _)| !text[..at].ends_with('$'))
 }
 
-/// Visits the texts into which `apply` puts variables: all but the keys.
+/// Calls `visit` on every string value. Object keys are skipped, because `apply` doesn't substitute
+/// variables in them.
 pub fn each_text(value: &mut Value, visit: &mut impl FnMut(&mut String)) {
     match value {
         Value::String(text) => visit(text),
@@ -79,7 +84,8 @@ impl Draft {
         }
     }
 
-    /// Returns a text that the file gets as `${variable}`. It is valid in a URL and as a token.
+    /// Returns a placeholder that is written to the output as `${variable}`. The placeholder is
+    /// valid in URLs and HTTP tokens.
     pub(super) fn secret(&mut self, variable: &str) -> String {
         let placeholder = format!("__variable-{variable}-__");
         self.secrets.insert(variable.to_owned(), placeholder.clone());
@@ -90,13 +96,13 @@ impl Draft {
         self.left_out.push(what.into());
     }
 
-    /// Leaves out something without which the check would give wrong results.
+    /// Records an omission that would make the check's results wrong, and pauses the monitor.
     pub(super) fn pause(&mut self, what: &str) {
         self.spec.enabled = false;
         self.leave_out(format!("{what}. The monitor is paused"));
     }
 
-    /// For a `dns` check of a program that accepts an answer without records.
+    /// Notes that an empty DNS answer fails our `dns` check, although the source tool accepts it.
     pub(super) fn note_empty_answer(&mut self) {
         let rcode = &self.spec.expect.rcode;
         if rcode.is_empty() || rcode.iter().any(|code| code.eq_ignore_ascii_case("NOERROR")) {
@@ -104,12 +110,12 @@ impl Draft {
         }
     }
 
-    /// For a `heartbeat` monitor.
+    /// Notes that an imported heartbeat monitor gets a new ping URL.
     pub(super) fn note_report_address(&mut self) {
         self.leave_out("its address for reports: the page of the new monitor shows another one");
     }
 
-    /// Sets interval and timeout. The formats read 0 as their default.
+    /// Sets the interval and timeout. Zero selects the default, as it does in the source formats.
     pub(super) fn set_periods(&mut self, interval: Option<Period>, timeout: Option<Period>) {
         let mut known = |field, period| match period? {
             Period::Known(span) => Some(span).filter(|span| !span.0.is_zero()),
@@ -122,7 +128,7 @@ impl Draft {
         self.spec.timeout = known("timeout", timeout);
     }
 
-    /// Accepts any certificate.
+    /// Disables TLS certificate verification.
     pub(super) fn skip_verification(&mut self) {
         match self.spec.kind {
             Kind::Http => self.spec.http.verify = false,
@@ -130,7 +136,7 @@ impl Draft {
         }
     }
 
-    /// Keeps those expected statuses that are also in `allowed`.
+    /// Restricts the expected status codes to those that are also in `allowed`.
     pub(super) fn narrow_status(&mut self, allowed: &[StatusRange]) {
         let shared = |one: &StatusRange, other: &StatusRange| {
             let (first, last) = (one.first.max(other.first), one.last.min(other.last));
@@ -141,7 +147,8 @@ impl Draft {
         *status = status.iter().flat_map(each).collect();
     }
 
-    /// Expects the body to contain a text, or not to. Each further text becomes an assertion.
+    /// Requires the response body to contain, or not contain, `text`. Falls back to an assertion if
+    /// the corresponding `expect` field is already set.
     pub(super) fn expect_text(&mut self, text: &str, is_wanted: bool) {
         let (field, not) = match is_wanted {
             true => (&mut self.spec.expect.body, ""),
@@ -157,7 +164,8 @@ impl Draft {
     }
 }
 
-/// Says why a type of check is not imported. `what` is the format's word for "type".
+/// Explains why a check type can't be imported. `term` is what the source format calls a type, such
+/// as "prober".
 pub(super) fn unknown_type(what: &str, word: &str) -> String {
     match Kind::ALL.into_iter().map(Kind::as_str).find(|kind| kind.eq_ignore_ascii_case(word)) {
         _ if word.is_empty() => format!("it has no {what}"),
@@ -166,7 +174,7 @@ pub(super) fn unknown_type(what: &str, word: &str) -> String {
     }
 }
 
-/// Joins a host and a port, if there is one.
+/// Formats a host and optional port as `host:port`, putting IPv6 addresses in brackets.
 pub(super) fn host_and_port(host: &str, port: Option<u32>) -> String {
     let host = host.trim();
     match port {

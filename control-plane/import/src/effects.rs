@@ -1,4 +1,5 @@
-//! Recognises a GET request that seems to change something. Each check would repeat the change.
+//! Heuristics for detecting GET requests with side effects, which a monitor would repeat on every
+//! check.
 
 use crate::name::words;
 
@@ -7,11 +8,12 @@ const VERBS: &str = "accept activate add approve ban block cancel clear close co
     join kick kill leave logoff logout publish purge reboot refresh regenerate reject reload remove \
     rename resend reset restart revoke rotate send set share shutdown signout start stop subscribe \
     terminate trigger truncate unblock uninstall unlink unlock unsubscribe update wipe";
-/// A path often ends with one of these as a noun, as in `/latest-update`.
+/// Verbs that often appear as nouns at the end of a path, as in `/latest-update`.
 const ALSO_NOUNS: [&str; 9] =
     ["block", "close", "drop", "invite", "set", "share", "start", "trigger", "update"];
 
-/// The verb at the end of a path, as in `/apps.uninstall`, `/user/logout` and `/deleteOrder/{id}`.
+/// Returns the mutating verb at the end of a path, as in `/apps.uninstall`, `/user/logout` or
+/// `/deleteOrder/{id}`.
 pub(crate) fn in_path(path: &str) -> Option<&'static str> {
     let (path, query) = path.split_once('?').unwrap_or((path, ""));
     let is_fixed = |part: &&str| !part.is_empty() && !part.ends_with('}');
@@ -20,14 +22,16 @@ pub(crate) fn in_path(path: &str) -> Option<&'static str> {
     let name = words(last.rsplit(['.', ':']).next().unwrap_or(last));
     let name = name.replace("log-out", "logout").replace("sign-out", "signout");
     let action = query.split('&').find_map(|pair| pair.strip_prefix("action="));
-    // In `/block/{id}`, the word names what is read.
+
+    // In a path like `/block/{id}`, the word is a resource name rather than a verb.
     let is_noun = (path.ends_with('}') && ALSO_NOUNS.contains(&name.as_str()))
         || ["-count", "-history", "-list", "-status"].iter().any(|end| name.ends_with(end));
     let at_end = name.rsplit('-').next().and_then(verb).filter(|it| !ALSO_NOUNS.contains(it));
-    first_word(&name).filter(|_| !is_noun).or(at_end).or_else(|| first_word(action?))
+    let leading = if is_noun { None } else { first_word(&name) };
+    leading.or(at_end).or_else(|| first_word(action?))
 }
 
-/// Whether a path seems to issue credentials, as `/user/login` and `/oauth.access` do.
+/// Returns `true` if the path appears to issue credentials, like `/user/login` or `/oauth.access`.
 pub(crate) fn issues_credentials(path: &str) -> bool {
     let last = words(path.rsplit('/').find(|part| !part.is_empty()).unwrap_or_default());
     let is_issued = |word| ["credentials", "login", "signin", "token"].contains(&word);
@@ -36,7 +40,8 @@ pub(crate) fn issues_credentials(path: &str) -> bool {
         || !is_listed && last.rsplit('-').next().is_some_and(is_issued)
 }
 
-/// The verb with which an id or a summary begins, as in `deleteOrder` and `Revokes a token`.
+/// Returns the mutating verb at the start of an operation ID or summary, as in `deleteOrder` or
+/// `Revokes a token`.
 pub(crate) fn in_title(title: &str) -> Option<&'static str> {
     let name = words(title);
     let first = name.split('-').next()?;
@@ -69,6 +74,7 @@ mod tests {
         ] {
             assert!(in_path(path).is_some(), "{path}");
         }
+
         for path in [
             "/",
             "/updates",
@@ -80,6 +86,7 @@ mod tests {
         ] {
             assert_eq!(in_path(path), None, "{path}");
         }
+
         let paths = [
             "/user/login",
             "/oauth.access",
@@ -89,6 +96,7 @@ mod tests {
             "/credentials",
         ];
         assert_eq!(paths.map(issues_credentials), [true, true, true, false, false, false]);
+
         let titles =
             ["Revokes a token", "deleteOrder", "Updates of a shop", "invites_list", "List"];
         assert_eq!(titles.map(in_title), [Some("revoke"), Some("delete"), None, None, None]);

@@ -1,4 +1,5 @@
-//! Converts the header `Host`, which a check takes from its target.
+//! Converts explicit `Host` headers, because our checks always derive that header from the target
+//! URL.
 
 use super::draft::Draft;
 use hyperverge_protocol::egress::parse_endpoint;
@@ -7,7 +8,8 @@ use url::{Host, Url};
 const ADVICE: &str =
     "the header `Host`: put its name into `target`, and the address into `network.addresses`";
 
-/// Moves the name into the target, and the target's address into `network.addresses`.
+/// Moves the `Host` header's value into the target URL, and the URL's IP address into
+/// `network.addresses`.
 pub(super) fn move_to_target(draft: &mut Draft) {
     let headers = &mut draft.spec.http.headers;
     let header = headers.extract_if(.., |name, _| name.eq_ignore_ascii_case("host")).last();
@@ -16,7 +18,8 @@ pub(super) fn move_to_target(draft: &mut Draft) {
     }
 }
 
-/// `None` if the target has another name, whose address is unknown.
+/// Replaces the target's host with the host in `header`. Returns `None` if that isn't possible, for
+/// example because the target is a different domain whose IP address is unknown.
 fn rename(draft: &mut Draft, header: &str) -> Option<()> {
     let mut url = Url::parse(&draft.spec.target).ok()?;
     let wanted = parse_endpoint(header).ok()?.url;
@@ -27,10 +30,13 @@ fn rename(draft: &mut Draft, header: &str) -> Option<()> {
         Host::Ipv4(address) => address.into(),
         Host::Ipv6(address) => address.into(),
     };
-    // The URL would escape the braces of a variable.
+
+    // Don't rewrite a target that contains a variable, because `Url` would percent-encode its
+    // braces.
     if draft.spec.target.contains("${") || draft.spec.http.proxy.is_some() {
         return None;
     }
+
     url.set_host(Some(name)).ok()?;
     draft.spec.target = url.into();
     draft.spec.network.addresses = vec![address];

@@ -1,4 +1,5 @@
-//! The result of an import: valid monitors with names of their own, and what was left out.
+//! The output of an import: valid, uniquely named resources, and a report of anything that was
+//! omitted.
 
 use super::channel::Channel;
 use super::draft::Draft;
@@ -18,15 +19,16 @@ pub struct Imported {
     pub(super) monitors: Vec<Draft>,
     pub(super) pages: Vec<StatusPage>,
     pub(super) channels: Vec<Channel>,
-    /// What could not be converted: the name of its monitor or section, and what it is.
+    /// Items that could not be converted, as `(monitor or section name, description)` pairs.
     pub left_out: Vec<(String, String)>,
-    /// What was converted, but needs a look, in the same form.
+    /// Items that were converted but should be reviewed, as
+    /// `(monitor or section name, description)` pairs.
     pub warnings: Vec<(String, String)>,
     names: UniqueNames,
     channel_names: UniqueNames,
-    /// The notes that the report has already.
+    /// Notes that have already been reported, used to avoid duplicates.
     notes: BTreeSet<&'static str>,
-    /// The bytes that further monitors and reports may take. Only an upload has this limit.
+    /// Remaining size budget for monitors and report entries. Only set for uploads.
     room: Option<usize>,
 }
 
@@ -35,7 +37,7 @@ impl Imported {
         Self { room: Some(bytes), ..Self::default() }
     }
 
-    /// Whether something did not fit.
+    /// Returns `true` if the size limit has been reached and output was dropped.
     pub(super) fn is_full(&self) -> bool {
         self.room == Some(0)
     }
@@ -49,7 +51,7 @@ impl Imported {
         !self.monitors.is_empty()
     }
 
-    /// Each resource, with the name of its file.
+    /// Iterates over all imported resources, each paired with its output file name.
     pub fn resources(&self) -> impl Iterator<Item = (String, Value)> {
         let monitors = self.monitors.iter().map(|one| (one.spec.name.clone(), resource::of(one)));
         let pages = self.pages.iter();
@@ -61,7 +63,7 @@ impl Imported {
         monitors.chain(pages).chain(channels)
     }
 
-    /// How much was converted, in words.
+    /// Returns a human-readable count of the imported and omitted items.
     pub fn summary(&self) -> String {
         let count = |number: usize, one: &str| match number {
             1 => format!("1 {one}"),
@@ -91,7 +93,7 @@ impl Imported {
         }
     }
 
-    /// Reads a section of a file. Reports its error, or the keys that are left over.
+    /// Deserialises a section of a file, recording any parse error or unused keys as omissions.
     pub(super) fn read<T: DeserializeOwned>(
         &mut self,
         whose: &str,
@@ -106,7 +108,7 @@ impl Imported {
         read
     }
 
-    /// Reads an entry, converts it and adds its monitor, as [`Self::add`] does.
+    /// Deserialises an entry, converts it to a monitor, and adds it with [`Self::add_monitor`].
     pub(super) fn add_entry<T: DeserializeOwned>(
         &mut self,
         title: &str,
@@ -123,12 +125,14 @@ impl Imported {
         self.add(title, draft)
     }
 
-    /// Adds a monitor, or reports why not. Returns its name, which gets a number if it is taken.
+    /// Adds a monitor, or records why it can't be imported. Returns the assigned name, which has a
+    /// numeric suffix if needed to make it unique.
     pub(super) fn add(&mut self, title: &str, draft: Result<Draft, String>) -> Option<String> {
         self.add_as(title, title, draft)
     }
 
-    /// The same, for a monitor whose name differs from its title in the report.
+    /// Like [`Self::add_monitor`], but derives the monitor's name from `name` and only uses `title`
+    /// in the report.
     pub(super) fn add_as(
         &mut self,
         name: &str,
@@ -138,12 +142,14 @@ impl Imported {
         if self.is_full() {
             return None;
         }
+
         let draft = draft.and_then(|mut draft| valid::make(&mut draft).map(|()| draft));
         let mut draft = draft.map_err(|why| self.leave_out(title, why)).ok()?;
         draft.left_out.drain(..).for_each(|what| self.leave_out(title, what));
         if !self.takes(|| json!([draft.spec, draft.schema]).to_string().len()) {
             return None;
         }
+
         draft.warnings.drain(..).for_each(|what| self.warn(title, what));
         title.clone_into(&mut draft.origin);
         for note in &draft.notes {
@@ -151,13 +157,14 @@ impl Imported {
                 self.leave_out(title, format!("{note}. This holds for all such monitors"));
             }
         }
+
         let name = self.names.add(&slug(name), '-');
         draft.spec.name.clone_from(&name);
         self.monitors.push(draft);
         Some(name)
     }
 
-    /// Adds a channel, or reports why not. Returns its name.
+    /// Adds a channel and returns its assigned name, or records why it can't be imported.
     pub(super) fn add_channel(
         &mut self,
         name: &str,
@@ -173,13 +180,14 @@ impl Imported {
     }
 }
 
-/// What another program calls a monitor, if its name here loses some of that.
+/// Returns the monitor's original name for use as its title, unless the slug is identical.
 pub(super) fn free_title(text: &str) -> Option<String> {
     let line = excerpt(text.trim(), TITLE_CHARS - 1);
     (!line.is_empty() && line != slug(text)).then_some(line)
 }
 
-/// The text at `key`, or else `fallback`. It names an entry even if the rest cannot be read.
+/// Returns the string at `key`, or `fallback`. This can identify an entry even if the rest of it
+/// fails to parse.
 pub(super) fn title(entry: &Value, key: &str, fallback: &str) -> String {
     loose::plain::<Option<String>>(&entry[key]).flatten().unwrap_or_else(|| fallback.to_owned())
 }

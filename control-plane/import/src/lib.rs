@@ -1,15 +1,17 @@
-//! Converts monitors of other programs, descriptions of APIs, lists of URLs and curl commands to
-//! resources for `apply`.
+//! Converts configuration from other monitoring tools, API descriptions, URL lists and curl
+//! commands into resources for `apply`.
 //!
-//! | step | module |
+//! Start with `disk` (used by the CLI) or `upload` (used by the API). An import has five steps:
+//!
+//! | Step | Modules |
 //! |---|---|
-//! | read files, and find the configuration in them | `disk` or `upload`, `file`, `documents` |
-//! | read one entry into a struct, and list the keys that are left over | `loose` |
-//! | build its `MonitorSpec` | the module of its format, with `draft` |
-//! | make it valid | `valid` |
-//! | name it, and write it without defaults | `imported`, `resource` |
+//! | Read the files and locate the configuration | `disk` or `upload`, `file`, `documents` |
+//! | Deserialise each entry, recording unused keys | `lenient` |
+//! | Build a `MonitorSpec` | The format's own module, and `draft` |
+//! | Fix or remove invalid settings | `sanitize` |
+//! | Name the resource and serialise it without defaults | `imported`, `resource` |
 //!
-//! To convert one more option, add its field to the format's struct, and use it.
+//! To support another option, add a field to the format's struct and handle it in the conversion.
 
 mod api;
 mod blackbox;

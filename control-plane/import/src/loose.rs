@@ -1,26 +1,31 @@
-//! Reads a struct from what another program or a person wrote, and lists the keys left over.
+//! A lenient deserialiser for third-party and hand-written configuration, which also reports unused
+//! keys.
 //!
-//! | a field of the type | also takes |
+//! | Field type | Also accepts |
 //! |---|---|
-//! | any | null, `""`, `[]` and `{}`, which mean that it is absent |
-//! | text | a number, `true` and `false` |
-//! | number | a number as text |
-//! | `bool` | 0 and 1, and the words of YAML 1.1, such as `yes` |
-//! | list | one value alone |
-//! | enum | its words in any case |
+//! | Any | null, `""`, `[]` and `{}`, all treated as absent |
+//! | String | Numbers and booleans |
+//! | Number | Numeric strings |
+//! | `bool` | 0, 1 and YAML 1.1 booleans such as `yes` |
+//! | List | A single value |
+//! | Enum | Variant names in any case |
 //!
-//! Errors name the key and never its value, which may be a secret. Give each struct
-//! `#[serde(default)]`. `#[serde(flatten)]` hides the keys that are left over.
+//! Errors include the key but never the value, which may be a secret.
+//!
+//! Target structs should use `#[serde(default)]`. Avoid `#[serde(flatten)]`, which prevents unused
+//! keys from being detected.
 
 use serde::de::value::{MapDeserializer, SeqDeserializer};
 use serde::de::{DeserializeOwned, Deserializer, Error as _, IntoDeserializer, Visitor};
 use serde_json::{Error, Value};
 use std::cell::RefCell;
 
-/// Says whether a key that is left over, with its value, changes nothing about a check.
+/// Returns `true` if an unused key and its value have no effect on the check, and so need not be
+/// reported.
 pub(super) type IsNeutral = fn(&str, &Value) -> bool;
 
-/// Returns the struct, and a line for each key that is left over and is not neutral.
+/// Deserialises `value`. Also returns a message for each unused key that `is_ignorable` doesn't
+/// accept.
 pub(super) fn read<T: DeserializeOwned>(
     value: &Value,
     is_neutral: IsNeutral,
@@ -35,12 +40,13 @@ pub(super) fn read<T: DeserializeOwned>(
     }
 }
 
-/// Reads a value that holds no struct.
+/// Deserialises a simple value without reporting unused keys. Returns `None` on error.
 pub(super) fn plain<T: DeserializeOwned>(value: &Value) -> Option<T> {
     read(value, |_, _| true).ok().map(|(read, _)| read)
 }
 
-/// Whether a value means the same as an absent one.
+/// Returns `true` for null and for empty strings, arrays and objects, which are all treated as
+/// absent.
 pub(super) fn is_empty(value: &Value) -> bool {
     match value {
         Value::Null => true,
@@ -53,7 +59,7 @@ pub(super) fn is_empty(value: &Value) -> bool {
 
 #[derive(Default)]
 struct Log {
-    /// The path of the value that was read last.
+    /// The path of the most recently visited value, used in error messages.
     reading: String,
     left_over: Vec<String>,
 }
@@ -103,7 +109,8 @@ impl<'a> Reader<'a> {
 impl IntoDeserializer<'_, Error> for Reader<'_> {
     type Deserializer = Self;
 
-    /// Serde calls this just before it reads a value, so an error belongs to this path.
+    /// Records the current path. Serde calls this just before reading a value, so any error that
+    /// follows refers to this path.
     fn into_deserializer(self) -> Self {
         self.log.borrow_mut().reading.clone_from(&self.path);
         self

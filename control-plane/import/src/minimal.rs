@@ -1,12 +1,13 @@
-//! Removes the fields of a resource that have their default.
+//! Minimises a resource by removing fields that are set to their default values.
 
 use serde_json::Value;
 
-/// Fields that hold the user's own JSON.
+/// Fields that contain arbitrary user JSON, whose contents must be left untouched.
 pub const FREE_FORM: [&str; 4] = ["schema", "body", "resolved_body", "variables"];
 
-/// Removes each field without which `read` gives the same. A resource that it cannot read, such as
-/// one of a newer control plane, stays whole.
+/// Removes every field whose absence doesn't change the result of `parse`.
+///
+/// A resource that fails to parse, such as one from a newer control plane, is left unchanged.
 pub fn remove_defaults<T: PartialEq>(resource: &mut Value, read: impl Fn(&Value) -> Option<T>) {
     if let Some(whole) = read(resource) {
         remove_below(resource, "", &|part| read(part).is_some_and(|part| part == whole));
@@ -24,12 +25,14 @@ fn remove_below(resource: &mut Value, pointer: &str, is_same: &dyn Fn(&Value) ->
         }
         _ => return,
     };
+
     for name in names {
         let fields = resource.pointer_mut(pointer).and_then(Value::as_object_mut);
         let Some(value) = fields.and_then(|fields| fields.remove(&name)) else { continue };
         if is_same(resource) {
             continue;
         }
+
         if let Some(fields) = resource.pointer_mut(pointer) {
             fields[&name] = value;
         }

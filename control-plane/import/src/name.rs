@@ -1,20 +1,20 @@
-//! Makes names of monitors from other text.
+//! Derives monitor names from arbitrary text.
 
 use std::collections::BTreeMap;
 
-/// The longest name, in characters. It leaves room for a number.
+/// Maximum length of a generated name, leaving room for a numeric suffix.
 pub const NAME_CHARS: usize = 58;
-/// The longest prefix, in characters.
+/// Maximum length of a name prefix, in characters.
 const PREFIX_CHARS: usize = 24;
-/// The characters of a hash, with the hyphen before it.
+/// Length of a hash suffix, including its leading hyphen.
 const HASH_CHARS: usize = 7;
 
-/// The names that are taken, each with the last number that was tried after it.
+/// Allocates unique names. Maps each name in use to the last numeric suffix tried for it.
 #[derive(Debug, Default)]
 pub struct UniqueNames(BTreeMap<String, usize>);
 
 impl UniqueNames {
-    /// Takes `name`, with a number after `gap` if it is taken already.
+    /// Reserves and returns `name`, appending `separator` and a number if it is already in use.
     pub fn add(&mut self, name: &str, gap: char) -> String {
         let (mut unique, mut number) = (name.to_owned(), self.0.get(name).copied().unwrap_or(1));
         while self.0.contains_key(&unique) {
@@ -30,7 +30,7 @@ impl UniqueNames {
     }
 }
 
-/// Converts a name to the form that the control plane accepts.
+/// Converts text to a slug that the control plane accepts as a resource name.
 pub fn slug(text: &str) -> String {
     let lower = any_ascii::any_ascii(text).to_lowercase();
     let words = lower.split(|c: char| !c.is_ascii_alphanumeric()).filter(|word| !word.is_empty());
@@ -39,12 +39,13 @@ pub fn slug(text: &str) -> String {
     if name.is_empty() { "monitor".to_owned() } else { name.to_owned() }
 }
 
-/// The beginning of the names of an API with this title.
+/// Derives a monitor name prefix from an API's title.
 pub fn prefix(title: &str) -> String {
     cut(&slug(title), PREFIX_CHARS).to_owned()
 }
 
-/// Makes each name distinct by its identity, whatever their order. A long or shared one ends with a hash.
+/// Makes `(name, identity)` pairs unique, regardless of their order. Names that are duplicated or
+/// too long get a hash of their identity as a suffix.
 pub(crate) fn distinct(names: &[(String, &str)]) -> Vec<String> {
     let mut uses = BTreeMap::<&str, usize>::new();
     names.iter().for_each(|(name, _)| *uses.entry(name).or_default() += 1);
@@ -68,13 +69,13 @@ pub(crate) fn words(text: &str) -> String {
     slug(&spaced)
 }
 
-/// The environment variable for a secret of an API. `API_` keeps a document from naming a variable
-/// that has another purpose.
+/// Returns the environment variable name for an API secret. The `API_` prefix prevents a document
+/// from referencing unrelated variables.
 pub(crate) fn variable(prefix: &str, name: &str) -> String {
     format!("API_{prefix}_{}", words(name)).replace('-', "_").to_uppercase()
 }
 
-/// Ends a slug with a hash of `identity`. A long slug is cut.
+/// Appends a hash of `identity` to `slug`, truncating the slug if necessary.
 pub fn hashed(slug: &str, identity: &str) -> String {
     format!("{}-{:06x}", cut(slug, NAME_CHARS - HASH_CHARS), hash(identity))
 }
@@ -83,7 +84,7 @@ pub fn cut(slug: &str, chars: usize) -> &str {
     slug.get(..chars).unwrap_or(slug).trim_end_matches('-')
 }
 
-/// 24 bits of FNV-1a, which is the same in every release.
+/// Returns the low 24 bits of the FNV-1a hash, which is stable across releases.
 pub fn hash(text: &str) -> u32 {
     let step = |hash: u32, byte: u8| (hash ^ u32::from(byte)).wrapping_mul(0x0100_0193);
     text.bytes().fold(0x811c_9dc5, step) & 0x00ff_ffff

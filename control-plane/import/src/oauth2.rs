@@ -1,4 +1,5 @@
-//! The client credentials of Gatus and blackbox_exporter, which differ only in their hyphens.
+//! OAuth 2.0 client credentials for Gatus and `blackbox_exporter`. The two formats only differ in
+//! using hyphens or underscores in keys.
 
 use hyperverge_protocol::monitor::{Auth, Oauth2};
 use serde::Deserialize;

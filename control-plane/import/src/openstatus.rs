@@ -1,4 +1,4 @@
-//! Converts a file of the openstatus command line. It has a monitor under each key.
+//! Imports an openstatus CLI configuration file, in which each top-level key defines a monitor.
 
 use super::draft::{ANY_STATUS, Draft, Period, host_and_port, unknown_type};
 use super::imported::{Imported, title};
@@ -15,8 +15,9 @@ struct Monitor {
     kind: String,
     active: bool,
     frequency: Option<Period>,
-    /// In milliseconds, as `degraded_after`.
+    /// Request timeout in milliseconds.
     timeout: u32,
+    /// Response time in milliseconds above which the check is degraded.
     degraded_after: u32,
     retry: Option<u32>,
     regions: Vec<String>,
@@ -45,7 +46,7 @@ struct Assertion {
     target: String,
 }
 
-/// The comparisons, with their operators in CEL.
+/// Maps openstatus comparison names to CEL operators.
 const SIGNS: [(&str, &str); 6] =
     [("eq", "=="), ("not_eq", "!="), ("gt", ">"), ("gte", ">="), ("lt", "<"), ("lte", "<=")];
 
@@ -72,6 +73,7 @@ fn monitor(monitor: Monitor) -> Result<Draft, String> {
         "tcp" => Draft::new(Kind::Tcp, &host_and_port(&request.host, request.port)),
         other => return Err(unknown_type("kind", other)),
     };
+
     let millis = |ms: u32| (ms > 0).then(|| Span::from_millis(ms.into()));
     draft.set_periods(monitor.frequency, millis(monitor.timeout).map(Period::Known));
     draft.spec.warn.latency = millis(monitor.degraded_after);
@@ -79,9 +81,11 @@ fn monitor(monitor: Monitor) -> Result<Draft, String> {
     if let Some(retries) = monitor.retry {
         draft.spec.policy.fail_after = retries.saturating_add(1);
     }
+
     let is_http = draft.spec.kind == Kind::Http;
     if is_http && monitor.assertions.iter().any(|assertion| assertion.status().is_some()) {
-        // The default allows only 2xx.
+        // Allow all status codes and let the assertions restrict them, because our default only
+        // accepts 2xx.
         draft.spec.expect.status = vec![ANY_STATUS];
     }
     for assertion in &monitor.assertions {
@@ -90,6 +94,7 @@ fn monitor(monitor: Monitor) -> Result<Draft, String> {
             draft.pause(&format!("the assertion `{kind} {compare} {target}`"));
         }
     }
+
     if !monitor.regions.is_empty() {
         draft.leave_out("its regions: all your regions check it");
     }
@@ -111,13 +116,16 @@ impl Assertion {
         SIGNS.iter().find(|(word, _)| *word == self.compare).map(|(_, sign)| *sign)
     }
 
-    /// The operator and the number of a comparison of the status.
+    /// If this is a status code assertion, returns its operator and status code.
     fn status(&self) -> Option<(&'static str, u16)> {
-        let number = self.target.trim().parse().ok().filter(|_| self.kind == "statusCode")?;
-        Some((self.sign()?, number))
+        if self.kind != "statusCode" {
+            return None;
+        }
+        let code = self.target.trim().parse().ok()?;
+        Some((self.sign()?, code))
     }
 
-    /// `None` if it cannot be converted.
+    /// Adds the assertion to `draft`. Returns `None` if the assertion is unsupported.
     fn add_to(&self, draft: &mut Draft) -> Option<()> {
         let header = format!("response.headers[{}]", json!(self.key));
         let target = json!(self.target);

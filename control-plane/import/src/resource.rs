@@ -1,4 +1,4 @@
-//! The form of monitors, status pages and channels in the files for `apply`.
+//! Serialises monitors, status pages and channels in the file format used by `apply`.
 
 use super::channel::Channel;
 use super::draft::{Draft, each_text};
@@ -31,13 +31,14 @@ pub(super) struct Part {
     pub(super) monitors: Vec<String>,
 }
 
-/// A monitor without its defaults.
+/// Serialises a monitor, omitting fields that have their default value.
 pub(super) fn of(monitor: &Draft) -> Value {
     let mut resource = json!(monitor.spec);
     remove_defaults(&mut resource, |it| MonitorSpec::deserialize(it).ok());
     if let Some(schema) = &monitor.schema {
         resource["warn"]["schema"] = schema.clone();
     }
+
     if !monitor.has_variables {
         escape(&mut resource);
     }
@@ -45,7 +46,8 @@ pub(super) fn of(monitor: &Draft) -> Value {
         let variable = format!("${{{name}}}");
         each_text(&mut resource, &mut |text| *text = text.replace(placeholder, &variable));
     }
-    // In a file, `kind` is the kind of the resource.
+
+    // Resource files use `kind` for the resource kind, so move the monitor's kind to `type`.
     if let Some(kind) = resource.get("kind").cloned() {
         resource["type"] = kind;
     }

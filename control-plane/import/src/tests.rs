@@ -1,4 +1,4 @@
-//! Whole files of each format, and the resources and the report that they give.
+//! Tests that convert entire files in each format and check the resulting resources and reports.
 
 use super::documents::Document;
 use super::{Imported, blackbox, gatus, openstatus, resource, uptime_kuma};
@@ -27,7 +27,7 @@ pub(super) fn from_blackbox(modules: &Value, prometheus: &Value) -> Imported {
     import(&[modules, prometheus], blackbox::add)
 }
 
-/// Compares the written monitors, and the lines of the report.
+/// Asserts that the import produced the expected monitors and report lines.
 #[track_caller]
 pub(super) fn assert_gives(imported: &Imported, monitors: &str, report: &[&str]) {
     let lines = imported.left_out.iter().map(|(whose, what)| format!("{whose}: {what}"));
@@ -37,7 +37,7 @@ pub(super) fn assert_gives(imported: &Imported, monitors: &str, report: &[&str])
     assert_eq!(imported.monitors.iter().map(resource::of).collect::<Vec<_>>(), expected);
 }
 
-/// Imports one entry of each format whose type has this word.
+/// Imports one entry of type `type_name` in each format.
 fn import_type(word: &str) -> [Imported; 4] {
     let (host, address, url) = ("a.example", "a.example:81", format!("{word}://a.example:81"));
     let is_url = ["http", "ws", "websocket"].contains(&word);
@@ -55,6 +55,7 @@ fn import_type(word: &str) -> [Imported; 4] {
         "name": "a", "type": word, "url": "http://a.example", "hostname": host, "port": 81,
         "grpcUrl": address, "databaseConnectionString": url,
     });
+
     [
         from_blackbox(&json!({ "modules": { "a": module } }), &json!({ "scrape_configs": job })),
         from_gatus(&json!({ "endpoints": [{ "url": url, "body": "a" }] })),
@@ -66,7 +67,8 @@ fn import_type(word: &str) -> [Imported; 4] {
 #[test]
 fn no_importer_denies_a_kind_that_exists() {
     for kind in Kind::ALL {
-        // The words of blackbox_exporter, Gatus, openstatus and Uptime Kuma, where they have one.
+        // The type names in blackbox_exporter, Gatus, openstatus and Uptime Kuma. An empty string
+        // means that there is no equivalent.
         let words = match kind {
             Kind::Http => ["http", "http", "http", "keyword"],
             Kind::Tcp => ["tcp", "tcp", "tcp", "port"],
@@ -82,6 +84,7 @@ fn no_importer_denies_a_kind_that_exists() {
             Kind::Heartbeat => ["", "", "", "push"],
             Kind::Imap | Kind::Flow | Kind::Domain => [""; 4],
         };
+
         for (format, word) in words.into_iter().enumerate().filter(|(_, word)| !word.is_empty()) {
             let imported = &import_type(word)[format];
             let kinds: Vec<Kind> = imported.monitors.iter().map(|one| one.spec.kind).collect();
@@ -90,6 +93,7 @@ fn no_importer_denies_a_kind_that_exists() {
         let report = format!("{:?}", import_type(kind.as_str()).map(|one| one.left_out));
         assert!(!report.contains("has no check"), "{report}");
     }
+
     for imported in import_type("mqtt") {
         assert!(format!("{:?}", imported.left_out).contains("has no check"), "{imported:?}");
     }
@@ -283,6 +287,7 @@ async fn kuma_backup_and_database_give_the_same_monitors() {
         "maxredirects": 10, "description": "A shop", "tags": [{ "name": "Team", "value": "web" }],
     });
     let backup = json!({ "version": "1.23.0", "monitorList": { "1": entry } });
+
     assert_gives(&uptime_kuma::convert(&backup), monitors, &report);
 
     let folder = tempfile::tempdir().expect("a folder");
@@ -306,6 +311,7 @@ async fn kuma_backup_and_database_give_the_same_monitors() {
         INSERT INTO monitor_group VALUES (1, 1, 1, 1), (2, 1, 2, 1)";
     sqlx::raw_sql(sql).execute(&mut connection).await.expect("filled");
     connection.close().await.expect("closed");
+
     let imported = uptime_kuma::read(&file).await.expect("read");
     assert_gives(&imported, monitors, &report);
     let group = |name: &str, part: &str| json!({ "name": name, "parts": [{ "name": part, "monitors": ["my-shop"] }] });

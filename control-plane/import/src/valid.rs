@@ -1,7 +1,7 @@
-//! Makes a converted monitor valid, because one invalid monitor stops `apply` for all.
+//! Repairs converted monitors, because a single invalid monitor would make the whole `apply` fail.
 //!
-//! A value beyond a limit is lowered, and a part that a monitor can do without is removed. The
-//! report names each such change. A monitor that still breaks a rule is not imported.
+//! Out-of-range values are clamped, invalid optional settings are removed, and each change is
+//! reported. A monitor that still fails validation is not imported.
 
 use super::draft::{Draft, has_variable};
 use hyperverge_protocol::duration::Span;
@@ -11,17 +11,19 @@ use hyperverge_protocol::monitor::{Kind, Method, MonitorSpec, TlsOptions};
 use hyperverge_protocol::problem::FieldProblem;
 use serde_json::json;
 
-/// `Err` has the rules that the monitor still breaks.
+/// Repairs `draft`, and returns the remaining validation errors if it is still invalid.
 pub(super) fn make(draft: &mut Draft) -> Result<(), String> {
     super::host::move_to_target(draft);
     lower_to_limits(draft);
     remove_invalid_lists(draft);
+
     let mut problems = draft.spec.check();
     if !problems.is_empty() {
         problems.iter().for_each(|problem| remove_refused(draft, problem));
         problems = draft.spec.check();
     }
     problems.retain(|problem| !waits_for_variable(draft, &problem.field));
+
     let rules = problems.iter().map(|one| format!("`{}` {}", one.field, one.rule));
     match rules.collect::<Vec<_>>().join("; ") {
         rules if rules.is_empty() => Ok(()),
@@ -38,16 +40,18 @@ fn lower_to_limits(draft: &mut Draft) {
     if let Some(timeout) = &mut spec.timeout {
         lower(timeout, spec.interval.min(Span(limits::TIMEOUT_MAX)), "timeout", left_out);
     }
+
     if spec.kind == Kind::Icmp {
         spec.icmp.size = spec.icmp.size.max(limits::PAYLOAD_MIN);
-        // The other programs send one packet unless they are told otherwise.
+        // Fall back to a single packet, which is the default in the tools we import from.
         if spec.icmp.spacing.0 * u32::from(spec.icmp.packets) > spec.timeout().0 {
             spec.icmp.packets = 1;
             spec.icmp.spacing = spec.icmp.spacing.min(spec.timeout());
         }
     }
+
     if variables.is_empty() {
-        // A slower check has failed already.
+        // Drop latency thresholds above the timeout, because the check would time out first.
         let timeout = spec.timeout();
         spec.expect.latency.take_if(|latency| *latency > timeout);
         spec.warn.latency.take_if(|latency| *latency > timeout);
@@ -66,7 +70,8 @@ fn lower<T: Ord + std::fmt::Display>(
     }
 }
 
-/// Removes labels and assertions. A problem would not always name them, to keep secrets.
+/// Removes invalid labels and assertions. These are checked directly, because validation errors may
+/// omit them to avoid leaking secrets.
 fn remove_invalid_lists(draft: &mut Draft) {
     let Draft { spec, left_out, has_variables, .. } = draft;
     let fits = |text: &str| {
@@ -76,6 +81,7 @@ fn remove_invalid_lists(draft: &mut Draft) {
         let most = limits::NAME_BYTES;
         left_out.push(format!("the label `{name}`: it must have 1 to {most} bytes on one line"));
     }
+
     let mut lost = Vec::new();
     spec.assert.retain(|source| {
         let rule = match Expression::parse(source, spec.kind) {
@@ -86,20 +92,21 @@ fn remove_invalid_lists(draft: &mut Draft) {
         lost.extend(rule.iter().map(|rule| format!("the assertion `{source}`: it {rule}")));
         rule.is_none()
     });
+
     let most = limits::ASSERTIONS;
     let beyond = spec.assert.split_off(spec.assert.len().min(most)).into_iter();
     lost.extend(beyond.map(|source| format!("the assertion `{source}`: a monitor has {most}")));
     lost.iter().for_each(|what| draft.pause(what));
 }
 
-/// Removes the field of a problem, if the check is still of use without it.
+/// Removes the field that failed validation, if the check is still useful without it.
 fn remove_refused(draft: &mut Draft, problem: &FieldProblem) {
     if waits_for_variable(draft, &problem.field) {
         return;
     }
     let MonitorSpec { http, tls, .. } = &mut draft.spec;
     let what = match (problem.field.as_str(), problem.field.strip_prefix("http.headers.")) {
-        // Options for TLS do nothing in a check without TLS.
+        // TLS options have no effect on a check that doesn't use TLS, so drop them silently.
         ("tls", _) => return *tls = TlsOptions::default(),
         ("http.body", _) if matches!(http.method, Method::Get | Method::Head) => {
             http.body = None;
@@ -114,15 +121,18 @@ fn remove_refused(draft: &mut Draft, problem: &FieldProblem) {
     draft.leave_out(what);
 }
 
-/// Whether only `apply` can judge a field, because it needs the value of an environment variable.
+/// Returns `true` if `field` depends on an environment variable, so it can't be validated until
+/// `apply`.
 fn waits_for_variable(draft: &Draft, field: &str) -> bool {
     if field.ends_with(".latency") {
         return !draft.variables.is_empty();
     }
+
     let pointer = format!("/{field}").replace(['.', '['], "/").replace(']', "");
     let spec = json!(draft.spec);
     let text = spec.pointer(&pointer).and_then(|value| value.as_str());
-    // These rules are about the header's name or the method, and hold for every value.
+    // Header and body errors concern the header name or the request method, so they apply whatever
+    // the variable's value is.
     let is_about_value = !field.starts_with("http.headers.") && field != "http.body";
     draft.has_variables && is_about_value && text.is_some_and(has_variable)
 }

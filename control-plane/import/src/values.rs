@@ -1,4 +1,4 @@
-//! `--value NAME=VALUE`. A file of choices has them as keys and values.
+//! Parses `--value NAME=VALUE` arguments, and serialises them as a map in the saved import options.
 
 use crate::draft::Draft;
 use serde::{Deserialize, Deserializer, Serializer};
@@ -13,7 +13,7 @@ pub(crate) fn pair(text: &str) -> Result<(String, String), &'static str> {
     Ok((name.to_owned(), value.to_owned()))
 }
 
-/// The text of a value for `draft`. `${NAME}` stays a variable.
+/// Returns the string to use for `value` in `draft`, preserving `${NAME}` as a variable reference.
 pub(crate) fn text(value: &str, draft: &mut Draft) -> String {
     let is_name = |name: &&str| {
         !name.is_empty() && name.bytes().all(|b| b.is_ascii_alphanumeric() || b == b'_')
@@ -22,7 +22,7 @@ pub(crate) fn text(value: &str, draft: &mut Draft) -> String {
     variable.filter(is_name).map_or_else(|| value.to_owned(), |name| draft.secret(name))
 }
 
-/// A text without its quotes, or any other value as JSON.
+/// Formats a value as JSON, except that strings are not quoted.
 pub(crate) fn plain(value: &Value) -> String {
     value.as_str().map_or_else(|| value.to_string(), str::to_owned)
 }

@@ -1,25 +1,27 @@
-//! Environment variables in files: `${NAME}`, `${NAME:-default}`, and `$${` for a plain `${`.
+//! Expands environment variables in resource files: `${NAME}`, `${NAME:-default}`, and `$${` for a
+//! literal `${`.
 
 use anyhow::{Result, bail};
 use serde_json::Value;
 
-/// Stands for a variable without a value. It is a valid host name, label and token.
+/// Placeholder for an unset variable, chosen to be valid as a hostname, a label and a token.
 const STAND_IN: &str = "unset.invalid";
 
-/// Returns the value of a variable.
+/// A function that looks up a variable by name.
 pub type Environment<'a> = &'a dyn Fn(&str) -> Option<String>;
 
-/// A variable without a value.
+/// A reference to a variable that has no value.
 #[derive(Debug, PartialEq, Eq)]
 pub struct Unset {
     pub variable: String,
-    /// The field that uses it, as errors name it: `flow.steps[0].body`.
+    /// Path of the field that uses the variable, as shown in errors, such as `flow.steps[0].body`.
     pub field: String,
-    /// The same field as a JSON pointer.
+    /// JSON pointer to the field that uses the variable.
     pub pointer: String,
 }
 
-/// Puts in the variables. Those without a value get a stand-in, and are returned.
+/// Expands all variables in `resource`. Returns the unset variables, which are replaced with a
+/// placeholder.
 pub fn expand(resource: &mut Value, environment: Environment<'_>) -> Result<Vec<Unset>> {
     let (mut unset, mut failure) = (Vec::new(), None);
     each_text(resource, ("", ""), &mut |text, field, pointer| {
@@ -31,6 +33,7 @@ pub fn expand(resource: &mut Value, environment: Environment<'_>) -> Result<Vec<
         let at = |variable| Unset { variable, field: field.into(), pointer: pointer.into() };
         unset.extend(missing.into_iter().map(at));
     });
+
     for Unset { field, pointer, .. } in &unset {
         let kind = resource["type"].as_str().unwrap_or("http");
         let start = match field.as_str() {
@@ -41,7 +44,7 @@ pub fn expand(resource: &mut Value, environment: Environment<'_>) -> Result<Vec<
         if let Some(Value::String(text)) = resource.pointer_mut(pointer)
             && text.starts_with(STAND_IN)
         {
-            // Every kind of channel accepts this path.
+            // Append a path that passes URL validation for every channel kind.
             let end =
                 if field == "config.url" && text == STAND_IN { "/webhooks/0/unset" } else { "" };
             *text = format!("{start}{text}{end}");
@@ -50,7 +53,7 @@ pub fn expand(resource: &mut Value, environment: Environment<'_>) -> Result<Vec<
     failure.map_or(Ok(unset), Err)
 }
 
-/// How the target of a kind of check begins.
+/// Returns the URL scheme prefix for targets of the given monitor kind.
 fn scheme(kind: &str) -> &'static str {
     match kind.to_ascii_lowercase().as_str() {
         "http" | "flow" => "https://",
@@ -59,7 +62,7 @@ fn scheme(kind: &str) -> &'static str {
     }
 }
 
-/// Keeps `apply` from reading plain text as a variable.
+/// Escapes `${` so that `apply` doesn't treat literal text as a variable.
 pub fn escape(resource: &mut Value) {
     each_text(resource, ("", ""), &mut |text, _, _| *text = text.replace("${", "$${"));
 }
@@ -97,6 +100,7 @@ fn expanded(text: &str, environment: Environment<'_>, missing: &mut Vec<String>)
             rest = after;
             continue;
         }
+
         let Some(end) = closing_brace(after) else {
             bail!("`${{` has no `}}` after it; write `$${{` for a plain `${{`");
         };
@@ -104,7 +108,8 @@ fn expanded(text: &str, environment: Environment<'_>, missing: &mut Vec<String>)
             Some((_, default)) if default.contains("${") => {
                 bail!("the default of a variable cannot hold another variable")
             }
-            // As in a shell. Pipelines set a secret that they withhold to an empty text.
+            // Treat an empty value as unset, as a shell does. CI pipelines set withheld secrets to
+            // an empty string.
             Some((name, default)) => {
                 environment(name).filter(|value| !value.is_empty()).unwrap_or(default.to_owned())
             }
@@ -119,7 +124,8 @@ fn expanded(text: &str, environment: Environment<'_>, missing: &mut Vec<String>)
     Ok(done + rest)
 }
 
-/// The end of a variable, whose default may have braces, as `{{secret.NAME}}` does.
+/// Finds the brace that closes a variable. Braces may be nested, because a default can contain
+/// `{{secret.NAME}}`.
 fn closing_brace(text: &str) -> Option<usize> {
     let mut open = 1_usize;
     text.bytes().position(|byte| {

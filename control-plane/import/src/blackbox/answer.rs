@@ -1,11 +1,11 @@
-//! Converts what the prober `http` demands of an answer to expressions in CEL.
+//! Converts the `http` prober's response checks to CEL assertions.
 
 use super::http::Http;
 use crate::draft::Draft;
 use serde::Deserialize;
 use serde_json::json;
 
-/// The exporter's word for each version of HTTP, and that of a check.
+/// Maps the exporter's HTTP version names to the corresponding `response.version` values.
 const VERSIONS: [(&str, &str); 4] =
     [("HTTP/1.0", "1.0"), ("HTTP/1.1", "1.1"), ("HTTP/2.0", "2"), ("HTTP/3.0", "3")];
 
@@ -28,7 +28,8 @@ pub(super) fn add_assertions(http: &Http, draft: &mut Draft) {
     for (not, test) in
         [("", &http.fail_if_body_json_not_matches_cel), ("!", &http.fail_if_body_json_matches_cel)]
     {
-        // The loop gives the body the name that the exporter has for it.
+        // Use `all` on a single-element list to bind the JSON to `body`, the variable that the
+        // exporter's expressions expect.
         assert.extend(
             test.iter().map(|it| format!("{not}[response.json()].all(body, {})", it.trim())),
         );
@@ -40,6 +41,7 @@ pub(super) fn add_assertions(http: &Http, draft: &mut Draft) {
     }
     assert.extend(http.fail_if_ssl.then(|| "!has(tls.version)".to_owned()));
     assert.extend(http.fail_if_not_ssl.then(|| "has(tls.version)".to_owned()));
+
     let mut versions = Vec::new();
     for word in &http.valid_http_versions {
         match VERSIONS.iter().find(|version| version.0 == word) {

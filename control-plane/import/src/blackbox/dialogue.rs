@@ -1,4 +1,4 @@
-//! Converts `query_response`, the dialogue of the probers `tcp` and `websocket`.
+//! Converts the `query_response` send/expect scripts of the `tcp` and `websocket` probers.
 
 use crate::draft::Draft;
 use crate::file::BINARY;
@@ -7,12 +7,13 @@ use base64::engine::general_purpose::STANDARD;
 use hyperverge_protocol::monitor::Step;
 use serde::Deserialize;
 
-/// Characters with a meaning in a regular expression.
+/// Characters that have a special meaning in regular expressions.
 const SPECIAL: &str = r"\.+*?()|[]{}^$";
-/// Matches any bytes with a line feed among them.
+/// A regex that matches any byte sequence containing a line feed.
 const LATER_LINE: &str = r"(?s-u:.*\n.*)";
 
-/// One step of the exporter. It can wait for a text, and then send one.
+/// One `query_response` entry, which optionally waits for a response and then optionally sends
+/// data.
 #[derive(Default, Deserialize)]
 #[serde(default)]
 pub(super) struct Exchange {
@@ -26,8 +27,8 @@ pub(super) fn steps(dialogue: &[Exchange]) -> Result<Vec<Step>, String> {
     let mut steps = Vec::new();
     for exchange in dialogue {
         if let Some(pattern) = &exchange.expect {
-            // The exporter matches line by line, and each match uses up its line. A check searches
-            // all that came since it last sent, so patterns in a row become one.
+            // Merge consecutive patterns into one regex. The exporter consumes a line per match,
+            // whereas our checks search all data received since the last send.
             let by_line = if pattern.contains(['^', '$']) { "(?mR)" } else { "" };
             let pattern = format!("{by_line}{pattern}");
             match steps.last_mut() {
@@ -37,14 +38,16 @@ pub(super) fn steps(dialogue: &[Exchange]) -> Result<Vec<Step>, String> {
                 _ => steps.push(Step::ExpectRegex(pattern)),
             }
         }
+
         if let Some(text) = &exchange.expect_bytes {
             steps.push(in_hex(text)?.map_or_else(|| Step::Expect(text.clone()), Step::ExpectHex));
         }
+
         if let Some(text) = &exchange.send {
             if text.contains("${") {
                 return Err("it sends parts of what it received, which HyperVerge cannot do".into());
             }
-            // The exporter adds a line feed to everything that it sends.
+            // Append a line feed to the payload, as the exporter does.
             steps.push(match in_hex(text)? {
                 Some(digits) => Step::SendHex(format!("{digits}0a")),
                 None => Step::Send(format!("{text}\n")),
@@ -57,13 +60,14 @@ pub(super) fn steps(dialogue: &[Exchange]) -> Result<Vec<Step>, String> {
     Ok(steps)
 }
 
-/// The hexadecimal digits of a text that the file marks as binary data.
+/// Converts a value tagged as binary from Base64 to hex. Returns `None` for plain text.
 fn in_hex(text: &str) -> Result<Option<String>, &'static str> {
     let bytes = text.strip_prefix(BINARY).map(|base64| STANDARD.decode(base64.trim_matches('"')));
     Ok(bytes.transpose().map_err(|_| "its base64 is broken")?.map(hex::encode))
 }
 
-/// A `websocket` check sends at most one text, and then waits for one.
+/// Converts the script to WebSocket settings, which support at most one sent message followed by
+/// one expected message.
 pub(super) fn add_messages(dialogue: &[Exchange], draft: &mut Draft) {
     let (send, pattern) = match dialogue {
         [] => return,
@@ -74,6 +78,7 @@ pub(super) fn add_messages(dialogue: &[Exchange], draft: &mut Draft) {
         ] => (send, pattern),
         _ => return draft.pause("its dialogue: a check sends one text, and waits for one"),
     };
+
     draft.spec.websocket.send.clone_from(send);
     if pattern.contains(|c| SPECIAL.contains(c)) {
         draft.pause(&format!("the pattern `{pattern}`: set a plain text in `websocket.expect`"));

@@ -1,4 +1,4 @@
-//! The prober `dns` of blackbox_exporter.
+//! Converts the `blackbox_exporter` `dns` prober.
 
 use super::module::{TlsConfig, family};
 use crate::draft::Draft;
@@ -31,7 +31,7 @@ struct Records {
 }
 
 impl Dns {
-    /// The target of this prober is the name server.
+    /// Creates a DNS monitor. For this prober, the scrape target is the name server to query.
     pub(super) fn convert(&self, server: &str) -> Draft {
         let mut draft = Draft::new(Kind::Dns, &self.query_name);
         let spec = &mut draft.spec;
@@ -48,17 +48,21 @@ impl Dns {
         draft
     }
 
-    /// The exporter matches a record as a line of a zone file, and a check has only its data.
+    /// Converts the record patterns to CEL assertions.
+    ///
+    /// The exporter matches whole zone file lines but our checks only expose the record data, so
+    /// each assertion reconstructs the line.
     fn assertions(&self) -> Vec<String> {
         let name = json!(format!("{}.\t", self.query_name.trim_end_matches('.')));
         let kind = json!(self.query_type).as_str().map(|kind| format!("\tIN\t{kind}\t"));
         let line = format!("({name} + string(dns.ttl) + {} + data)", json!(kind));
         let test = |pattern: &String| format!("{line}.matches({})", json!(pattern));
+
         let rules = &self.validate_answer_rrs;
         let mut assertions = Vec::new();
         for (patterns, quantifier) in [
             (&rules.fail_if_matches_regexp, "!dns.answers.exists"),
-            // Against its name, this rule of the exporter fails unless all records match.
+            // Despite its name, this exporter option fails the probe unless all records match.
             (&rules.fail_if_all_match_regexp, "dns.answers.all"),
             (&rules.fail_if_not_matches_regexp, "dns.answers.all"),
             (&rules.fail_if_none_matches_regexp, "dns.answers.exists"),

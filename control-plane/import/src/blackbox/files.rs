@@ -1,11 +1,12 @@
-//! Finds the files that a Prometheus configuration names.
+//! Resolves the file patterns referenced by a Prometheus configuration.
 
 use crate::documents::{Document, Origin};
 use crate::file;
 use crate::imported::Imported;
 use std::path::{Path, PathBuf};
 
-/// Reads the files of a pattern in `configuration`. Reports for `whose` if there is none.
+/// Reads the files that match a `pattern` referenced by `configuration`. If none match, records an
+/// omission for `entry_name`.
 pub(super) fn read(
     pattern: &str,
     configuration: &Document,
@@ -16,7 +17,9 @@ pub(super) fn read(
     let Origin::Upload { documents, budget } = origin else {
         return read_disk(pattern, path, whose, imported);
     };
-    // Browsers send no folders. So `*.yml` also matches configurations, which are no lists.
+
+    // Uploads have no directories, so match on file names only. A pattern like `*.yml` would then
+    // also match configuration files, so restrict it to documents that are lists.
     let wanted = file_name(Path::new(pattern));
     let named = documents.iter().filter(|(other, value)| {
         let is_part = value.is_array() || !wanted.starts_with('*');
@@ -40,6 +43,7 @@ fn read_disk(
         let why = format!("the file `{pattern}`: put it beside {}", configuration.display());
         imported.leave_out(whose, why);
     }
+
     let mut documents = Vec::new();
     for path in paths {
         let values =
@@ -50,12 +54,15 @@ fn read_disk(
     documents
 }
 
-/// A path is often that in a container. So its ever shorter ends are tried beside the configuration.
+/// Finds the files that match `pattern`.
+///
+/// Patterns often use paths inside a container, so this tries successively shorter path suffixes
+/// relative to the configuration file.
 fn find(pattern: &Path, configuration: &Path) -> Vec<PathBuf> {
     let folder = Path::new(".").join(configuration.parent().unwrap_or(Path::new("")));
     let parts: Vec<_> = pattern.iter().collect();
     let ends = (0..parts.len()).map(|at| (at, parts[at..].iter().collect::<PathBuf>()));
-    // `*.yml` alone would match files of other jobs.
+    // Don't shorten a pattern to a bare wildcard like `*.yml`, which would match other jobs' files.
     let ends = ends.filter(|(at, end)| *at == 0 || !end.to_string_lossy().starts_with('*'));
     let mut found = ends.map(|(_, end)| matching(&folder.join(end)));
     found.find(|paths| !paths.is_empty()).unwrap_or_default()
@@ -65,7 +72,8 @@ fn file_name(path: &Path) -> String {
     path.file_name().unwrap_or_default().to_string_lossy().into_owned()
 }
 
-/// As in Prometheus, the last part of the path may have one `*`.
+/// Returns `true` if a file name matches `pattern`. As in Prometheus, the pattern may contain a
+/// single `*`.
 fn fits(pattern: &str, name: &str) -> bool {
     pattern.split_once('*').map_or(pattern == name, |(begin, end)| {
         name.strip_prefix(begin).is_some_and(|rest| rest.ends_with(end))

@@ -1,4 +1,4 @@
-//! The probers `http` and `websocket` of blackbox_exporter.
+//! Converts the `blackbox_exporter` `http` and `websocket` probers.
 
 use super::answer::{self, HeaderMatch};
 use super::dialogue::{self, Exchange};
@@ -55,7 +55,7 @@ pub(super) struct Websocket {
     preferred_ip_protocol: String,
     ip_protocol_fallback: Option<bool>,
     http_config: HttpConfig,
-    /// Each is a text, or a [`Header`].
+    /// Request headers. Each value is either a string or a [`Header`].
     headers: BTreeMap<String, Value>,
     query_response: Vec<Exchange>,
 }
@@ -85,6 +85,7 @@ impl Http {
         let scheme = if target.contains("://") { "" } else { "http://" };
         let mut draft = Draft::new(Kind::Http, &format!("{scheme}{target}"));
         self.tls_config.add_to(&mut draft);
+
         let spec = &mut draft.spec;
         spec.network.family = family(&self.preferred_ip_protocol, self.ip_protocol_fallback);
         spec.http.method = self.method;
@@ -92,6 +93,7 @@ impl Http {
         spec.http.headers.extend(joined(&self.http_headers));
         spec.http.body.clone_from(&self.body);
         spec.http.proxy.clone_from(&self.proxy_url);
+
         spec.http.auth = self.basic_auth.as_ref().map(|BasicAuth { username, password }| {
             Auth::Basic(Basic { username: username.clone(), password: password.clone() })
         });
@@ -101,6 +103,7 @@ impl Http {
             let value = format!("{} {credentials}", r#type.as_deref().unwrap_or("Bearer"));
             spec.http.headers.insert("Authorization".to_owned(), value.trim().to_owned());
         }
+
         spec.http.compression = !["", "identity"].contains(&self.compression.as_str());
         if spec.http.compression {
             draft.left_out.push("that an answer without compression fails".to_owned());
@@ -116,6 +119,7 @@ impl Http {
         if !self.valid_status_codes.is_empty() {
             spec.expect.status.clone_from(&self.valid_status_codes);
         }
+
         answer::add_assertions(self, &mut draft);
         draft
     }
@@ -140,7 +144,7 @@ impl Websocket {
     }
 }
 
-/// The headers that have values in the file itself, each on one line.
+/// Joins each header's inline values with commas, skipping headers that have none.
 fn joined(headers: &BTreeMap<String, Header>) -> impl Iterator<Item = (String, String)> {
     let plain = headers.iter().filter(|(_, header)| !header.values.is_empty());
     plain.map(|(name, header)| (name.clone(), header.values.join(", ")))

@@ -1,4 +1,4 @@
-//! A job of Prometheus: which module it asks about which targets.
+//! Converts a Prometheus scrape job, which specifies an exporter module and the targets to probe.
 
 use super::files;
 use super::modules::Modules;
@@ -40,7 +40,8 @@ struct Group {
 }
 
 impl Job {
-    /// Adds a monitor for each target. `document` has the job.
+    /// Imports a monitor for each of the job's targets. `document` is the file that defines the
+    /// job.
     pub(super) fn add(
         mut self,
         name: &str,
@@ -57,6 +58,7 @@ impl Job {
         let (scrape_interval, scrape_timeout) =
             (self.scrape_interval.take(), self.scrape_timeout.take());
         let periods = Periods { scrape_interval, scrape_timeout }.or(global);
+
         let mut seen = BTreeSet::new();
         for (address, labels) in self.targets(name) {
             let Some(labels) = rules.apply(labels) else {
@@ -66,10 +68,12 @@ impl Job {
             if !seen.insert(labels.clone()) {
                 continue;
             }
+
             let target = labels.get(TARGET).map_or(address, String::as_str).trim();
             let module = labels.get("__param_module").map_or("http_2xx", |name| name.trim());
             let draft = modules.convert(module, target, imported).map(|mut draft| {
-                // No target has `${`, so a tool such as Flux fills it in.
+                // Real targets never contain `${`, so treat it as a variable that a tool such as
+                // Flux substitutes.
                 draft.has_variables = has_variable(target);
                 Periods::of(&labels).or(&periods).set(&mut draft);
                 add_labels(name, &labels, &mut draft);
@@ -93,7 +97,8 @@ impl Job {
         }
     }
 
-    /// Each address, and its labels before relabelling. A label overrides `params`.
+    /// Returns each target's address and its labels before relabelling. Labels take precedence over
+    /// `params`.
     fn targets<'a>(&'a self, name: &'a str) -> impl Iterator<Item = (&'a str, Labels)> {
         let param = |(key, values): (&String, &Vec<String>)| {
             Some((format!("__param_{key}"), values.first()?.clone()))
@@ -110,7 +115,10 @@ impl Job {
     }
 }
 
-/// Labels that begin with `__` are options of Prometheus. `job` and `instance` are in the name.
+/// Copies a target's labels to the monitor.
+///
+/// Labels starting with `__` are internal to Prometheus and are not copied. Neither are the default
+/// `job` and `instance` labels, which are already part of the monitor's name.
 fn add_labels(job: &str, labels: &Labels, draft: &mut Draft) {
     for (name, value) in labels {
         let spec = &mut draft.spec;

@@ -1,11 +1,11 @@
-//! Rewrites resources of the Prometheus Operator, and values of the exporter's chart, as jobs.
+//! Converts Prometheus Operator resources and the exporter's Helm chart values to scrape jobs.
 
 use crate::documents::{items, merge};
 use crate::imported::title;
 use crate::loose;
 use serde_json::{Value, json};
 
-/// The jobs of a resource. Others have none.
+/// Returns the scrape jobs that a Kubernetes resource defines, if any.
 pub(super) fn jobs(resource: &Value) -> Vec<Value> {
     let spec = &resource["spec"];
     let name = title(spec, "jobName", &title(&resource["metadata"], "name", "probe"));
@@ -27,6 +27,7 @@ fn probe(name: &str, spec: &Value) -> Value {
     for param in items(&spec["params"]) {
         params[title(param, "name", "")] = param["values"].clone();
     }
+
     json!({
         "job_name": name, "metrics_path": title(&spec["prober"], "path", "/probe"), "params": params,
         "scrape_interval": spec["interval"], "scrape_timeout": spec["scrapeTimeout"],
@@ -50,7 +51,8 @@ fn scrape_config(name: &str, spec: &Value) -> Value {
     job
 }
 
-/// The chart makes a `ServiceMonitor` for each of its `targets`.
+/// Returns a job for each of the Helm chart's `targets`, mirroring the `ServiceMonitor` resources
+/// that the chart creates.
 fn chart(monitor: &Value) -> Vec<Value> {
     let job = |target: &Value| {
         let mut all = json!({ "interval": "30s", "scrapeTimeout": "30s" });

@@ -1,4 +1,5 @@
-//! Converts blackbox_exporter: a monitor for each target of its Prometheus jobs.
+//! Imports `blackbox_exporter` configuration, creating a monitor for each target of the Prometheus
+//! jobs that use the exporter.
 
 mod answer;
 mod dialogue;
@@ -39,7 +40,8 @@ const JOBS: Search = Search {
     },
 };
 
-/// Keys of a job that are about Prometheus itself, or about its way to the exporter.
+/// Job keys that are ignored because they only configure Prometheus or its connection to the
+/// exporter.
 const SERVER: [&str; 15] = [
     "authorization",
     "basic_auth",
@@ -58,7 +60,7 @@ const SERVER: [&str; 15] = [
     "tls_config",
 ];
 
-/// A job as it is written, with its file and the `global` section.
+/// An unparsed scrape job, with the document that defines it and that document's `global` settings.
 struct Entry<'a> {
     job: Value,
     document: &'a Document,
@@ -76,13 +78,16 @@ pub(super) fn add(documents: &[Document], imported: &mut Imported) {
             entries.extend(jobs(&section, document, imported));
         }
     }
-    // A file of `scrape_config_files` may also be among the documents.
+
+    // Deduplicate the jobs, because a file listed in `scrape_config_files` may also have been
+    // passed in directly.
     let mut seen = std::collections::BTreeSet::new();
     entries.sort_by_key(|entry| entry.global.is_empty());
     entries.retain(|entry| asks_exporter(&entry.job) && seen.insert(entry.job.to_string()));
     if entries.is_empty() {
         imported.leave_out("Prometheus", "no job or `Probe` in these files asks the exporter");
     }
+
     for Entry { job, document, global } in entries {
         let name = title(&job, "job_name", "job");
         if let Some(job) = imported.read::<Job>(&name, &job, |key, _| SERVER.contains(&key)) {
@@ -102,13 +107,15 @@ fn jobs<'a>(section: &Value, document: &'a Document, imported: &mut Imported) ->
         let more = files::read(pattern, document, "Prometheus", imported);
         jobs.extend(more.iter().flat_map(|file| listed(&file.value)));
     }
+
     let global: Periods =
         imported.read("global", &section["global"], |_, _| true).unwrap_or_default();
     let entry = |job| Entry { job, document, global: global.clone() };
     jobs.into_iter().map(entry).collect()
 }
 
-/// Other jobs scrape metrics, or ask another exporter with modules, such as that for SNMP.
+/// Returns `true` if the job scrapes `blackbox_exporter`, rather than ordinary metrics or another
+/// module-based exporter such as the SNMP exporter.
 fn asks_exporter(job: &Value) -> bool {
     match job["metrics_path"].as_str() {
         Some(path) if path != "/metrics" => path.trim_end_matches('/').ends_with("/probe"),

@@ -1,4 +1,4 @@
-//! A module of blackbox_exporter, and its probers `tcp`, `icmp` and `grpc`.
+//! Converts `blackbox_exporter` modules, including the `tcp`, `icmp` and `grpc` probers.
 
 use super::dialogue::{self, Exchange};
 use super::dns::Dns;
@@ -63,23 +63,25 @@ pub(super) struct TlsConfig {
     min_version: String,
 }
 
-/// Whether an option that is not converted has its default value.
+/// Returns `true` if an unsupported option can be safely ignored, typically because it has its
+/// default value.
 pub(super) fn is_neutral(key: &str, value: &Value) -> bool {
     match key {
         "enable_http2" | "follow_redirects" => loose::plain(value) == Some(true),
         "query_class" => value == "IN",
         "proxy_from_environment" => loose::plain(value) == Some(false),
-        // A check always lets the proxy look up the name.
+        // Our checks always leave DNS resolution to the proxy.
         "skip_resolve_phase_with_proxy" => true,
         _ => false,
     }
 }
 
-/// A check has no preference, so the family is set only where the exporter has no fallback.
+/// Returns the IP address family to use. Our checks can't express a preference, so the family is
+/// only restricted if the exporter's fallback is disabled.
 pub(super) fn family(preferred: &str, fallback: Option<bool>) -> Family {
     match (preferred, fallback) {
         ("ip6" | "", Some(false)) => Family::Ipv6,
-        // The exporter reads any other word as `ip4`.
+        // The exporter treats any other value as `ip4`.
         (_, Some(false)) => Family::Ipv4,
         _ => Family::Any,
     }
@@ -140,13 +142,12 @@ impl Icmp {
 
 impl Grpc {
     fn convert(&self, target: &str) -> Draft {
-        // The exporter ignores a scheme, and has the default ports of HTTP.
+        // Like the exporter, ignore the URL scheme and default to the HTTP or HTTPS port.
         let host = target.split_once("://").map_or(target, |(_, host)| host.trim_end_matches('/'));
-        let port = match parse_endpoint(host).is_ok_and(|host| host.port.is_none()) {
-            true if self.tls => Some(443),
-            true => Some(80),
-            false => None,
-        };
+        let default_port = if self.tls { 443 } else { 80 };
+        let lacks_port = parse_endpoint(host).is_ok_and(|endpoint| endpoint.port.is_none());
+        let port = lacks_port.then_some(default_port);
+
         let mut draft = Draft::new(Kind::Grpc, &host_and_port(host, port));
         draft.spec.network.family = family(&self.preferred_ip_protocol, self.ip_protocol_fallback);
         draft.spec.grpc.tls = self.tls;

@@ -1,4 +1,4 @@
-//! The modules of the exporter, by name.
+//! Looks up and parses `blackbox_exporter` modules by name.
 
 use super::module::{self, Module};
 use crate::draft::Draft;
@@ -7,22 +7,27 @@ use crate::loose;
 use serde_json::{Value, json};
 use std::collections::BTreeMap;
 
-/// Options that a monitor can do without. Any other one that is not converted pauses it.
+/// Unsupported options that are safe to drop. Any other unsupported option causes the monitor to be
+/// imported as paused.
 const HARMLESS: [&str; 5] =
     ["body_size_limit", "labels", "no_proxy", "proxy_from_environment", "source_ip_address"];
 
-/// Modules are read one by one, so that a bad one does not stop the others.
+/// The exporter's module definitions. Modules are parsed individually, so that an invalid module
+/// doesn't affect the others.
 #[derive(Default)]
 pub(super) struct Modules {
     pub(super) entries: BTreeMap<String, Value>,
-    /// Whether the exporter's own file is there. Helm values only add to a default.
+    /// Whether the exporter's full configuration file was provided. Helm values only extend the
+    /// default configuration.
     pub(super) is_complete: bool,
-    /// Each module that was asked for, and whether it lacks an option that it needs.
+    /// Cache of parsed modules, each with a flag that is set if an essential option could not be
+    /// converted.
     read: BTreeMap<String, Option<(Module, bool)>>,
 }
 
 impl Modules {
-    /// A module is read once, so its keys are reported once.
+    /// Creates a monitor for `target` using the module `name`. Modules are cached, so that
+    /// unsupported options are only reported once.
     pub(super) fn convert(
         &mut self,
         name: &str,
@@ -33,6 +38,7 @@ impl Modules {
             let module = self.read_module(name, imported);
             self.read.insert(name.to_owned(), module);
         }
+
         let missing = || format!("the whole monitor: the module `{name}` is missing or unreadable");
         let (module, is_partial) =
             self.read.get(name).and_then(Option::as_ref).ok_or_else(missing)?;
@@ -47,14 +53,19 @@ impl Modules {
     fn read_module(&self, name: &str, imported: &mut Imported) -> Option<(Module, bool)> {
         let whose = format!("module {name}");
         let entry = self.entries.get(name).cloned().or_else(|| {
-            let default = default(name).filter(|_| !self.is_complete)?;
+            if self.is_complete {
+                return None;
+            }
+            let definition = default(name)?;
             imported.leave_out(&whose, "its definition: the exporter's default is used");
-            Some(default)
+            Some(definition)
         })?;
-        // The exporter ignores the sections of other probers.
+
+        // Keep only the selected prober's section, because the exporter ignores the others.
         let prober = loose::plain::<String>(&entry["prober"]).unwrap_or_default().to_lowercase();
         let mut own = json!({ "prober": prober, "timeout": entry["timeout"] });
         own[&prober] = entry[&prober].clone();
+
         let known = imported.left_out.len();
         let module = imported.read(&whose, &own, module::is_neutral)?;
         let is_harmless =
@@ -63,7 +74,7 @@ impl Modules {
     }
 }
 
-/// The simple modules of the file that comes with the exporter.
+/// Returns one of the basic modules from the exporter's default configuration file.
 fn default(name: &str) -> Option<Value> {
     match name {
         "http_2xx" => Some(json!({ "prober": "http" })),

@@ -1,4 +1,4 @@
-//! How often Prometheus asks the exporter, and how long a probe may take.
+//! Converts Prometheus scrape intervals and timeouts to monitor settings.
 
 use super::relabel::Labels;
 use crate::draft::{Draft, Period};
@@ -7,9 +7,9 @@ use hyperverge_protocol::limits::TIMEOUT_MIN;
 use serde::Deserialize;
 use std::time::Duration;
 
-/// Prometheus' default for `scrape_timeout`, which is also a monitor's default.
+/// The default `scrape_timeout` in Prometheus, which matches our default monitor timeout.
 const TIMEOUT: Duration = Duration::from_secs(10);
-/// The exporter ends a probe so long before Prometheus' timeout.
+/// The margin that the exporter subtracts from the scrape timeout to get the probe timeout.
 const TIMEOUT_OFFSET: Duration = Duration::from_millis(500);
 
 #[derive(Default, Clone, Deserialize)]
@@ -39,7 +39,8 @@ impl Periods {
         self.scrape_interval.is_none() && self.scrape_timeout.is_none()
     }
 
-    /// The shorter one of the module's timeout and Prometheus' counts.
+    /// Sets the monitor's interval and timeout. The timeout is the shorter of the module timeout
+    /// and the scrape timeout.
     pub(super) fn set(self, draft: &mut Draft) {
         let of_module = draft.spec.timeout;
         draft.set_periods(self.scrape_interval, self.scrape_timeout);

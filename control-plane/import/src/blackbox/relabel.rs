@@ -1,20 +1,21 @@
-//! Prometheus' relabelling, which chooses the target and the module of a probe.
+//! Implements Prometheus relabelling, which determines each probe's target and module.
 
 use md5::{Digest, Md5};
 use regex_automata::meta::Regex;
 use serde::Deserialize;
 use std::collections::BTreeMap;
 
-/// The longest value of a label, in bytes. Each rule could double it.
+/// Maximum length of a label value in bytes. Without a limit, each rule could double the length.
 const VALUE_BYTES: usize = 16 * 1024;
 
-/// The most labels of a target, and the most `$` or source labels of a rule. Each multiplies a value.
+/// Maximum number of labels per target, which bounds how often a value can be copied.
 const LABELS: usize = 256;
+/// Maximum number of `$` references or source labels per rule, since each one copies a value.
 const REPEATS: usize = 64;
 
 pub(super) type Labels = BTreeMap<String, String>;
 
-/// An alias is the name in a resource of the Prometheus Operator.
+/// A relabelling rule. The camel-case aliases are the field names used by the Prometheus Operator.
 #[derive(Default, Deserialize)]
 #[serde(default)]
 pub(super) struct Rule {
@@ -52,7 +53,8 @@ impl Rules {
     pub(super) fn read(rules: &[serde_json::Value]) -> Result<Self, String> {
         let read = |written: &serde_json::Value| {
             let (mut rule, _): (Rule, _) = crate::loose::read(written, |_, _| true)?;
-            // An empty text differs from an absent one here.
+            // Restore empty strings, because for these fields an empty value differs from an
+            // omitted one.
             for (key, field) in [
                 ("separator", &mut rule.separator),
                 ("regex", &mut rule.regex),
@@ -62,35 +64,43 @@ impl Rules {
                     *field = Some(String::new());
                 }
             }
+
             let texts = [Some(&rule.target_label), rule.replacement.as_ref()].into_iter().flatten();
             let groups: usize = texts.map(|text| text.matches('$').count()).sum();
             if groups.max(rule.source_labels.len()) > REPEATS {
                 return Err(format!("there are more than {REPEATS} source labels or groups"));
             }
+
             let anchored = format!("^(?s:{})$", rule.regex.as_deref().unwrap_or("(.*)"));
             let regex = Regex::new(&anchored).map_err(|_| "`regex` is no regular expression")?;
             Ok::<_, String>((rule, regex))
         };
+
         let each = rules.iter().enumerate().map(|(at, rule)| {
             read(rule).map_err(|why| format!("the whole job: in `relabel_configs[{at}]`, {why}"))
         });
         each.collect::<Result<_, _>>().map(Self)
     }
 
-    /// `None` if a rule drops the target, or gives it too many labels.
+    /// Applies the rules to a target's labels. Returns `None` if the target is dropped or ends up
+    /// with too many labels.
     pub(super) fn apply(&self, mut labels: Labels) -> Option<Labels> {
         for (rule, regex) in &self.0 {
-            rule.apply(regex, &mut labels).then_some(())?;
+            if !rule.apply(regex, &mut labels) {
+                return None;
+            }
             let fits = |text: &str| (1..=VALUE_BYTES).contains(&text.len());
             labels.retain(|name, value| fits(name) && fits(value));
-            (labels.len() <= LABELS).then_some(())?;
+            if labels.len() > LABELS {
+                return None;
+            }
         }
         Some(labels)
     }
 }
 
 impl Rule {
-    /// Returns whether the target stays.
+    /// Applies the rule to `labels`. Returns `false` if the target should be dropped.
     fn apply(&self, regex: &Regex, labels: &mut Labels) -> bool {
         let value = |name: &String| labels.get(name).map_or("", String::as_str);
         let values: Vec<&str> = self.source_labels.iter().map(value).collect();
@@ -98,6 +108,7 @@ impl Rule {
         let source = &source[..source.floor_char_boundary(VALUE_BYTES + 1)];
         let replacement = self.replacement.as_deref().unwrap_or("$1");
         let target = || self.target_label.clone();
+
         match self.action {
             Action::Keep => return regex.is_match(source),
             Action::Drop => return !regex.is_match(source),
@@ -126,7 +137,8 @@ impl Rule {
     }
 }
 
-/// Puts the groups of a match into `$1` and `${name}`. `None` if the text does not match.
+/// Expands `$1` and `${name}` in `template` using the captures from `text`. Returns `None` if the
+/// regex doesn't match.
 fn expanded(regex: &Regex, text: &str, template: &str) -> Option<String> {
     let mut groups = regex.create_captures();
     regex.captures(text, &mut groups);

@@ -1,4 +1,4 @@
-//! Dialogues, labels and limits of blackbox_exporter's jobs.
+//! Tests for the `blackbox_exporter` importer.
 
 use crate::tests::{assert_gives, from_blackbox as convert, import, yaml};
 use hyperverge_protocol::monitor::Step;
@@ -134,6 +134,7 @@ scrape_configs:
     let targets =
         r#"[{ "targets": ["port|a.example", "port|a.example"], "labels": { "team": "db" } }]"#;
     std::fs::write(folder.path().join("targets/one.json"), targets).unwrap();
+
     let imported = crate::disk::blackbox(&[folder.path().to_owned()]).unwrap();
     let monitors =
         r#"[{ name: a-a-example-22, type: tcp, target: "a.example:22", labels: { team: db } }]"#;

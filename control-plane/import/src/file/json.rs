@@ -1,10 +1,12 @@
-//! Reads YAML into a JSON value. `serde_json` would refuse a whole number beyond 64 bits.
+//! Deserialises YAML into JSON values, accepting integers wider than 64 bits, which `serde_json`
+//! rejects.
 
 use serde::de::{Deserialize, Deserializer, MapAccess, SeqAccess, Visitor};
 use serde_json::{Map, Value};
 use std::fmt;
 
-/// Any value. A huge number is rounded, as a JSON parser does.
+/// A JSON value that deserialises oversized integers by rounding them to `f64`, as a JSON parser
+/// would.
 #[derive(Debug)]
 pub struct Json(pub Value);
 

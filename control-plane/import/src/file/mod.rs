@@ -1,4 +1,4 @@
-//! Reads the file of another program.
+//! Reads, decodes and parses the files to import.
 
 mod json;
 
@@ -9,14 +9,14 @@ use serde_json::Value;
 use serde_saphyr::UserMessageFormatter;
 use std::path::Path;
 
-/// The mark before base64 text that a file marks as binary data.
+/// Prefix that identifies Base64 strings that were tagged `!!binary` in YAML.
 pub(super) const BINARY: &str = "yaml-binary:";
-/// The largest file, in bytes.
+/// Maximum size of an input file.
 const BYTES: u64 = 512 * 1024 * 1024;
-/// The most values in a YAML file.
+/// Maximum number of nodes in a YAML file.
 pub(super) const NODES: usize = 4_000_000;
 
-/// Reads the one document of a YAML or JSON file, in any of the usual encodings.
+/// Reads a YAML or JSON file that contains a single document, detecting its text encoding.
 pub(super) fn document(path: &Path) -> Result<Value> {
     let mut documents = documents(path)?;
     anyhow::ensure!(documents.len() <= 1, "{} has several documents", path.display());
@@ -28,11 +28,13 @@ pub(super) fn documents(path: &Path) -> Result<Vec<Value>> {
         .map_err(|why| anyhow::anyhow!("{} is neither YAML nor JSON: {why}", path.display()))
 }
 
-/// The error does not quote the text, which may have secrets.
+/// Parses JSON or multi-document YAML. Errors never quote the input, because it may contain
+/// secrets.
 pub(super) fn parse(text: &str, nodes: usize) -> Result<Vec<Value>, String> {
     if let Ok(json) = serde_json::from_str(text) {
         return Ok(vec![json]);
     }
+
     let options = serde_saphyr::options! {
         with_snippet: false,
         strict_booleans: true,
@@ -46,19 +48,22 @@ pub(super) fn parse(text: &str, nodes: usize) -> Result<Vec<Value>, String> {
             max_events: 2 * nodes,
         },
     };
-    // A JSON value cannot hold bytes, so they stay base64 text with a mark.
+
+    // JSON has no binary type, so keep `!!binary` values as Base64 strings with an identifying
+    // prefix.
     let documents: Vec<Json> =
         serde_saphyr::from_multiple_with_options(&text.replace("!!binary ", BINARY), options)
             .map_err(|error| yaml_message(&error))?;
     Ok(documents.into_iter().map(|Json(value)| value).collect())
 }
 
-/// The message of a YAML error. The library's default one has advice for programmers.
+/// Formats a YAML error for end users. The library's default message includes advice meant for
+/// developers.
 pub fn yaml_message(error: &serde_saphyr::Error) -> String {
     error.render_with_formatter(&UserMessageFormatter)
 }
 
-/// Reads a text file, in any of the usual encodings.
+/// Reads a text file, detecting its encoding.
 pub(super) fn text(path: &Path) -> Result<String> {
     let name = path.display();
     let size = std::fs::metadata(path).with_context(|| format!("reading {name}"))?.len();
@@ -66,9 +71,11 @@ pub(super) fn text(path: &Path) -> Result<String> {
     Ok(decoded(&std::fs::read(path).with_context(|| format!("reading {name}"))?))
 }
 
-/// Decodes UTF-8, and what Windows programs write: UTF-16 with a byte order mark, and Windows-1252.
+/// Decodes text as UTF-8 or a common Windows encoding: UTF-16 with a byte order mark, or
+/// Windows-1252.
 pub fn decoded(bytes: &[u8]) -> String {
-    // Text in Windows-1252 is almost never valid UTF-8 in its parts beyond ASCII.
+    // Treat any valid multi-byte sequence as evidence of UTF-8, because Windows-1252 text almost
+    // never contains one.
     let has_utf8 = || bytes.utf8_chunks().any(|chunk| !chunk.valid().is_ascii());
     let is_utf8 = std::str::from_utf8(bytes).is_ok() || has_utf8();
     let unmarked = if is_utf8 { encoding_rs::UTF_8 } else { encoding_rs::WINDOWS_1252 };

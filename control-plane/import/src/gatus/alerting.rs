@@ -1,4 +1,5 @@
-//! Converts the providers in `alerting` to channels, and an endpoint's `alerts` to its policy.
+//! Converts Gatus `alerting` providers to channels, and each endpoint's `alerts` to the monitor's
+//! alerting policy.
 
 use super::variables;
 use crate::channel::{Channel, Service};
@@ -28,8 +29,9 @@ const SERVICES: [Service; 11] = [
         &[("token", "token"), ("chat_id", "id"), ("topic_id", "topic-id"), ("url", "api-url")],
     ),
 ];
-/// Gatus's defaults for the failures that begin an alert, and the successes that end it.
+/// Gatus's default number of failures needed to trigger an alert.
 const FAILURES: u32 = 3;
+/// Gatus's default number of successes needed to resolve an alert.
 const SUCCESSES: u32 = 2;
 
 #[derive(Default, Deserialize)]
@@ -42,7 +44,8 @@ struct Alert {
     provider_override: Option<Value>,
 }
 
-/// The channel, if there is one, and the `default-alert` of each provider.
+/// Maps each provider to the name of its imported channel, if any, and its `default-alert`
+/// settings.
 pub(super) struct Providers(BTreeMap<String, (Option<String>, Alert)>);
 
 impl Providers {
@@ -65,31 +68,36 @@ impl Providers {
         Self(providers)
     }
 
-    /// A monitor has one policy, so the lowest thresholds of its alerts count.
+    /// Applies an endpoint's alerts to its monitor. A monitor has a single policy, so the lowest
+    /// thresholds are used.
     pub(super) fn connect(&self, alerts: &Value, draft: &mut Draft) {
         let Some(alerts) = loose::plain::<Vec<Alert>>(alerts) else {
             return draft.leave_out("its alerts: name channels in `notify`, or create a route");
         };
+
         let (mut failures, mut successes) = (Vec::new(), Vec::new());
         for alert in alerts {
-            // Gatus ignores an alert without a provider.
+            // Skip alerts whose provider is not configured, as Gatus does.
             let Some((channel, default)) = self.0.get(&alert.r#type) else {
                 continue;
             };
             if alert.enabled.or(default.enabled) == Some(false) {
                 continue;
             }
+
             let threshold = |own: Option<u32>, shared| own.or(shared).filter(|count| *count > 0);
             let failed = threshold(alert.failure_threshold, default.failure_threshold);
             let succeeded = threshold(alert.success_threshold, default.success_threshold);
             failures.push(failed.unwrap_or(FAILURES));
             successes.push(succeeded.unwrap_or(SUCCESSES));
+
             let new = channel.clone().filter(|name| !draft.spec.notify.contains(name));
             draft.spec.notify.extend(new);
             if alert.provider_override.is_some() {
                 draft.leave_out(format!("the `provider-override` of its alert `{}`", alert.r#type));
             }
         }
+
         if draft.spec.kind != Kind::Heartbeat {
             let policy = &mut draft.spec.policy;
             policy.fail_after = failures.into_iter().min().unwrap_or(policy.fail_after);

@@ -1,20 +1,20 @@
-//! Converts a condition of Gatus about the body or the status to an expression in CEL.
+//! Converts Gatus conditions on the response body or status to CEL expressions.
 //!
-//! Gatus compares texts with `==` and `!=`, and whole numbers with the other signs. A value that is
-//! absent or null equals nothing.
+//! Gatus compares values as strings for `==` and `!=`, and as integers for the other operators. A
+//! missing or null value is not equal to anything.
 
 use super::pattern::{argument, choices, regex};
 use crate::draft::has_variable;
 use serde_json::json;
 
-/// No assertion can have a longer path.
+/// Maximum length of a JSON path. A longer path would not fit in an assertion.
 const PATH_BYTES: usize = 1_024;
 
-/// The left side of a condition.
+/// The left-hand side of a condition, translated to CEL.
 struct Operand {
     value: String,
     sort: Sort,
-    /// What must be true for the value to be there.
+    /// CEL conditions that must all hold for the value to exist.
     guards: Vec<String>,
 }
 
@@ -42,12 +42,12 @@ pub(super) fn of(left: &str, sign: &str, right: &str) -> Option<String> {
     })
 }
 
-/// The expression for a placeholder such as `[BODY].id`.
+/// Returns the CEL expression for a placeholder such as `[BODY].id`.
 pub(super) fn value(text: &str) -> Option<String> {
     Operand::new(text).map(|operand| operand.value)
 }
 
-/// What a comparison with `true` or `false` wants its left side to be.
+/// For a comparison with `true` or `false`, returns the left-hand value that satisfies it.
 pub(super) fn truth(sign: &str, right: &str) -> Option<bool> {
     let value: bool = right.parse().ok()?;
     matches!(sign, "==" | "!=").then_some(value == (sign == "=="))
@@ -68,12 +68,13 @@ impl Operand {
         }
     }
 
-    /// For a path such as `[BODY].items[0].id`.
+    /// Parses a JSON path such as `[BODY].items[0].id`.
     fn in_json(text: &str) -> Option<Self> {
         let fits = |c: char| c.is_ascii_alphanumeric() || "._-[]".contains(c);
         let path = text.strip_prefix("[BODY]").filter(|path| path.starts_with(['.', '[']))?;
-        // Each step repeats those before it.
+        // Limit the path length, because each segment's guards repeat all preceding segments.
         let mut rest = Some(path).filter(|it| it.len() <= PATH_BYTES && it.chars().all(fits))?;
+
         let (mut value, mut guards) = ("response.json()".to_owned(), Vec::new());
         while !rest.is_empty() {
             let step;
@@ -138,7 +139,7 @@ fn equality(operand: &Operand, right: &str) -> Option<String> {
     })
 }
 
-/// The values of a sort that Gatus writes as `text`.
+/// Returns the CEL literals of the given type that Gatus would format as `text`.
 fn literals(text: &str, sort: Sort) -> Option<Vec<String>> {
     let quoted = json!(text).to_string();
     let is_number = text.parse().is_ok_and(|it: f64| it.is_finite() && it.to_string() == text)

@@ -1,4 +1,4 @@
-//! Converts conditions of Gatus, such as `[STATUS] == 200`, to fields and assertions.
+//! Converts Gatus conditions, such as `[STATUS] == 200`, to monitor settings and assertions.
 
 use super::assertion::{self, truth};
 use super::pattern::{argument, choices, contained, regex};
@@ -19,14 +19,17 @@ const PLACEHOLDERS: [&str; 8] = [
     "[RESPONSE_TIME]",
     "[STATUS]",
 ];
-/// The signs in the order in which Gatus looks for them, each with its mirror image.
+/// Comparison operators in the order that Gatus tries them, each paired with its equivalent for
+/// swapped operands.
 const SIGNS: [(&str, &str); 6] =
     [("==", "=="), ("!=", "!="), ("<=", ">="), (">=", "<="), (">", "<"), ("<", ">")];
 
-/// Adds each condition to a monitor, or to its report.
+/// Applies each condition to the monitor. Unsupported conditions are reported and pause the
+/// monitor.
 pub(super) fn add_all(conditions: &[String], draft: &mut Draft) {
     let kind = draft.spec.kind;
-    // A check of another kind also fails after it has connected, which `invert` would accept.
+    // Only invert TCP and ICMP checks. Other kinds can also fail after connecting, which `invert`
+    // would wrongly treat as success.
     if matches!(kind, Kind::Tcp | Kind::Icmp)
         && let [only] = conditions
         && let Some((left, sign, right)) = parts(only)
@@ -35,6 +38,7 @@ pub(super) fn add_all(conditions: &[String], draft: &mut Draft) {
         draft.spec.invert = true;
         return;
     }
+
     for condition in conditions {
         if convert(condition, draft).is_none() {
             draft.pause(&format!("the condition `{condition}`"));
@@ -50,7 +54,7 @@ fn convert(condition: &str, draft: &mut Draft) -> Option<()> {
     let spec = &mut draft.spec;
     let expect = &mut spec.expect;
     match (spec.kind, left.as_str(), sign, right) {
-        // Every check of the kind tests this.
+        // These conditions are already implied by the check kind.
         (_, "[CONNECTED]", "==", "true")
         | (_, "[CONNECTED]", "!=", "false")
         | (Kind::Grpc, "[BODY].status", "==", "SERVING")
@@ -90,17 +94,18 @@ fn convert(condition: &str, draft: &mut Draft) -> Option<()> {
     Some(())
 }
 
-/// A number without a unit means milliseconds.
+/// Parses a duration, treating a bare number as milliseconds.
 fn span(text: &str) -> Option<Span> {
     text.parse().map(Span::from_millis).or_else(|_| text.parse()).ok()
 }
 
-/// The days that must be left, for a time that must be left.
+/// Parses a duration and rounds it up to a whole number of days.
 pub(super) fn days(text: &str) -> Option<u32> {
     u32::try_from(span(text)?.as_millis().div_ceil(DAY_MS).max(1)).ok()
 }
 
-/// The side with the placeholder, the sign, and the other side, which has none.
+/// Splits a condition into `(placeholder, operator, value)`, swapping the operands if the
+/// placeholder is on the right. Exactly one side must contain a placeholder.
 pub(super) fn parts(condition: &str) -> Option<(String, &'static str, &str)> {
     let ((left, right), (sign, mirrored)) = SIGNS
         .into_iter()
@@ -112,8 +117,8 @@ pub(super) fn parts(condition: &str) -> Option<(String, &'static str, &str)> {
     }
 }
 
-/// Writes the placeholder of a side in upper case, but not its path: `len([body].a)` becomes
-/// `len([BODY].a)`. `None` if the side has none.
+/// Converts an operand's placeholder to upper case, leaving its path unchanged, so `len([body].a)`
+/// becomes `len([BODY].a)`. Returns `None` if there is no placeholder.
 fn placeholder(side: &str) -> Option<String> {
     let inner = argument("len", side).or_else(|| argument("has", side)).unwrap_or(side);
     let name = &inner[..=inner.find(']')?];
@@ -121,15 +126,17 @@ fn placeholder(side: &str) -> Option<String> {
     Some(side.replacen(name, known, 1))
 }
 
-/// Gatus judges the last record of an answer, or all TXT records together. A check ignores their
-/// order, so it accepts no other record.
+/// Requires the DNS answer to contain only the given record.
+///
+/// Gatus compares the last record, or all TXT records together. Our checks ignore record order, so
+/// they reject any other record instead.
 fn expect_record(data: &str, draft: &mut Draft) -> Option<()> {
     match draft.spec.dns.record {
         RecordType::Cname | RecordType::Txt => {}
         RecordType::A | RecordType::Aaaa | RecordType::Ns | RecordType::Ptr => draft.leave_out(
             "that only the last record counts: list all records of the name in `expect.answers`",
         ),
-        // Gatus sees only a part of such a record.
+        // Other record types are unsupported, because Gatus only compares part of their data.
         _ => return None,
     }
     draft.spec.expect.answers.push(data.to_owned());
@@ -137,7 +144,7 @@ fn expect_record(data: &str, draft: &mut Draft) -> Option<()> {
     Some(())
 }
 
-/// The statuses for which a comparison is true.
+/// Returns the status code ranges that satisfy a comparison.
 fn statuses(sign: &str, right: &str) -> Option<Vec<StatusRange>> {
     let (mut pattern, mut numbers) = (None, Vec::<u16>::new());
     match argument("pat", right) {
@@ -148,6 +155,7 @@ fn statuses(sign: &str, right: &str) -> Option<Vec<StatusRange>> {
         Some(pattern) => pattern.is_match(status.to_string().as_bytes()) == Ok(true),
         None => numbers.contains(&status),
     };
+
     let mut ranges: Vec<StatusRange> = Vec::new();
     for status in ANY_STATUS.first..=ANY_STATUS.last {
         let holds = match (sign, numbers.as_slice()) {

@@ -1,4 +1,4 @@
-//! Converts the condition `[DOMAIN_EXPIRATION] > 720h` to a `domain` monitor of its own.
+//! Converts conditions such as `[DOMAIN_EXPIRATION] > 720h` to a separate `domain` monitor.
 
 use super::condition::{days, parts};
 use crate::draft::Draft;
@@ -8,20 +8,22 @@ use hyperverge_protocol::duration::Span;
 use hyperverge_protocol::monitor::Kind;
 use serde_json::Value;
 
-/// The shortest interval of a `domain` check.
+/// The minimum interval allowed for domain checks.
 const INTERVAL: Span = Span::from_secs(3600);
 
-/// Removes these conditions from an endpoint, and returns their monitor.
+/// Removes any domain expiry conditions from `endpoint`, and returns a monitor that checks them.
 pub(super) fn take(endpoint: &mut Value) -> Option<Draft> {
     let url = title(endpoint, "url", "");
     let authority = url.split_once("://")?.1.split(['/', '?']).next()?;
     let host = authority.rsplit('@').next()?.split(':').next()?;
+
     let mut most = None;
     endpoint.get_mut("conditions")?.as_array_mut()?.retain(|condition| {
         let wanted = condition.as_str().and_then(days_left);
         most = most.max(wanted);
         wanted.is_none()
     });
+
     let mut draft = Draft::new(Kind::Domain, host);
     draft.has_variables = true;
     draft.spec.interval = INTERVAL;
@@ -32,5 +34,5 @@ pub(super) fn take(endpoint: &mut Value) -> Option<Draft> {
 
 fn days_left(condition: &str) -> Option<u32> {
     let (left, sign, right) = parts(condition)?;
-    (left == "[DOMAIN_EXPIRATION]" && sign.starts_with('>')).then(|| days(right))?
+    if left == "[DOMAIN_EXPIRATION]" && sign.starts_with('>') { days(right) } else { None }
 }

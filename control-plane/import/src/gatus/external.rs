@@ -1,4 +1,4 @@
-//! Converts an external endpoint of Gatus, which reports by itself, to a `heartbeat` monitor.
+//! Converts a Gatus external (push-based) endpoint to a heartbeat monitor.
 
 use super::endpoint::group_label;
 use crate::draft::{Draft, Period};
@@ -26,7 +26,8 @@ pub(super) fn convert(external: External) -> Draft {
     draft.has_variables = true;
     draft.spec.enabled = external.enabled.unwrap_or(true);
     draft.spec.labels.extend(group_label(external.group));
-    // Without an interval, Gatus never misses a report.
+    // Default to the maximum interval, because Gatus never reports a missed ping if no interval is
+    // set.
     draft.spec.interval = Span(Kind::Heartbeat.longest_interval());
     draft.set_periods(external.heartbeat.interval, None);
     draft.note_report_address();

@@ -22,7 +22,8 @@ use serde::de::DeserializeOwned;
 use serde_json::Value;
 use std::collections::BTreeMap;
 
-/// Entries are read one by one, so that a bad one does not stop the others.
+/// A Gatus configuration. Entries are parsed individually later, so that an invalid entry doesn't
+/// affect the others.
 #[derive(Default, Deserialize)]
 #[serde(default, rename_all = "kebab-case")]
 struct Configuration {
@@ -35,7 +36,7 @@ struct Configuration {
     maintenance: Option<Value>,
 }
 
-/// Keys of the configuration that are about Gatus's own server.
+/// Top-level keys that are ignored because they only configure the Gatus server.
 const SERVER: [&str; 10] = [
     "concurrency",
     "connectivity",
@@ -52,7 +53,8 @@ const SERVER: [&str; 10] = [
 const SEARCH: Search =
     Search { keys: &["conditions", "external-endpoints", "alerting"], is_wanted: is_configuration };
 
-/// Kubernetes also has `endpoints`, and Prometheus has `alerting`.
+/// Returns `true` if `value` looks like a Gatus configuration. Key names alone are not enough,
+/// because Kubernetes also uses `endpoints` and Prometheus uses `alerting`.
 fn is_configuration(value: &Value) -> bool {
     let is_check = |entry: &Value| entry.get("url").or(entry.get("conditions")).is_some();
     let has_providers = value["alerting"].as_object().is_some_and(|providers| {
@@ -64,7 +66,8 @@ fn is_configuration(value: &Value) -> bool {
         || value["maintenance"]["start"].is_string()
 }
 
-/// Merges the configurations in the documents, as Gatus merges the files of a folder.
+/// Imports all Gatus configurations in `documents`, merging them the way Gatus merges the files in
+/// a directory.
 pub(super) fn add(documents: &[Document], imported: &mut Imported) {
     let mut file = Value::Null;
     for document in documents {
@@ -72,11 +75,13 @@ pub(super) fn add(documents: &[Document], imported: &mut Imported) {
             documents::merge(&mut file, part);
         }
     }
-    // Other keys often hold anchors.
+
+    // Also ignore keys that are conventionally used to hold YAML anchors.
     let read = imported.read("the file", &file, |key, _| {
         SERVER.contains(&key) || key.starts_with("x-") || key.starts_with(['.', '_'])
     });
     let configuration: Configuration = read.unwrap_or_default();
+
     let providers = Providers::add(configuration.alerting, imported);
     let mut entries = Entries { providers, imported };
     for entry in configuration.endpoints.into_iter().chain(configuration.services) {
@@ -105,6 +110,7 @@ impl Entries<'_> {
         if let Err(why) = variables::rewrite(&mut entry) {
             return self.imported.leave_out(title, why);
         }
+
         let domain = domain::take(&mut entry);
         let with_alerts = |mut draft: Draft| {
             self.providers.connect(&entry["alerts"], &mut draft);
@@ -119,7 +125,8 @@ impl Entries<'_> {
     }
 }
 
-/// For the keys of an entry. `ui` says what Gatus's dashboard shows. A report needs no `token`.
+/// Returns `true` if an entry's key doesn't need to be reported as unsupported. For example, `ui`
+/// only affects the Gatus dashboard, and heartbeat pings need no `token`.
 fn is_neutral(key: &str, value: &Value) -> bool {
     ["alerts", "name", "token", "ui"].contains(&key)
         || (key == "store-cookies" && loose::plain(value) == Some(false))

@@ -1,32 +1,33 @@
-//! The functions `pat(…)` and `any(…)` of Gatus.
+//! Parses the `pat(…)` and `any(…)` functions in Gatus conditions.
 
 use crate::draft::has_variable;
 
-/// Characters with a meaning in a regular expression, or in one of its classes.
+/// Characters that have a special meaning in a regular expression or character class.
 const SPECIAL: &str = r"\.+*?()|[]{}^$&~-";
 
-/// The text between the brackets of a call of `function`.
+/// If `text` is a call to `function`, returns the text between the parentheses.
 pub(super) fn argument<'a>(function: &str, text: &'a str) -> Option<&'a str> {
     text.strip_prefix(function)?.strip_prefix('(')?.strip_suffix(')')
 }
 
-/// The values of `any(a, b)`, or the one value.
+/// Returns the arguments of `any(a, b)`, or `text` itself if it is a single value.
 pub(super) fn choices(text: &str) -> Vec<&str> {
     argument("any", text).map_or(vec![text], |list| list.split(',').map(str::trim).collect())
 }
 
-/// The text of `pat(*text*)`, if it has no further wildcard.
+/// If the pattern is a plain substring match, `pat(*text*)`, returns the substring.
 pub(super) fn contained(pattern: &str) -> Option<&str> {
     let text = argument("pat", pattern)?.strip_prefix('*')?.strip_suffix('*')?;
     (!text.is_empty() && !text.contains(['*', '?', '[', '\\'])).then_some(text)
 }
 
-/// Converts a pattern with `*`, `?` and `[a-z]` to a regular expression.
+/// Converts a glob pattern using `*`, `?` and `[a-z]` to a regular expression.
 pub(super) fn regex(pattern: &str) -> Option<String> {
-    // The value of a variable would not be escaped.
+    // Variables are unsupported, because their values would be substituted without regex escaping.
     if has_variable(pattern) {
         return None;
     }
+
     let pattern = pattern.replace("$${", "${");
     let (mut regex, mut chars, mut is_class) = (String::new(), pattern.chars(), false);
     while let Some(c) = chars.next() {

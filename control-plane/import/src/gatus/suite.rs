@@ -1,4 +1,4 @@
-//! Converts a suite of Gatus to a `flow` monitor.
+//! Converts a Gatus suite to a `flow` monitor.
 
 use super::assertion;
 use super::endpoint::{self, group_label};
@@ -12,7 +12,7 @@ use serde_json::{Value, json};
 use std::collections::BTreeMap;
 
 const CONTEXT: &str = "[CONTEXT].";
-/// The default of Gatus.
+/// The default suite interval in Gatus.
 const INTERVAL: Span = Span::from_secs(600);
 
 #[derive(Default, Deserialize)]
@@ -34,6 +34,7 @@ pub(super) fn convert(mut suite: Suite) -> Result<Draft, String> {
 
     draft.spec.interval = INTERVAL;
     draft.set_periods(suite.interval, suite.timeout);
+
     for mut entry in suite.endpoints {
         each_text(&mut entry, &mut |text| *text = filled(text, &suite.context));
         let name = title(&entry, "name", "step");
@@ -45,7 +46,8 @@ pub(super) fn convert(mut suite: Suite) -> Result<Draft, String> {
     Ok(draft)
 }
 
-/// Puts in each value of the context. A stored one is the placeholder of a flow.
+/// Replaces `[CONTEXT].key` references with values from `context`. Values stored by earlier steps
+/// become flow placeholders.
 fn filled(text: &str, context: &BTreeMap<String, String>) -> String {
     let mut pieces = text.split(CONTEXT);
     let mut done = pieces.next().unwrap_or_default().to_owned();
@@ -72,6 +74,7 @@ fn add_step(
     if kind != Kind::Http {
         return Err("a flow has only HTTP requests".to_owned());
     }
+
     flow.spec.enabled &= enabled;
     flow.spec.http.verify &= http.verify;
     let lost = request.left_out.into_iter().chain(left_over);
@@ -83,6 +86,7 @@ fn add_step(
     if expect.certificate_days.is_some() || !loose::is_empty(&entry["alerts"]) {
         flow.leave_out(format!("`{name}`: its alerts and limits for the certificate"));
     }
+
     assert.extend(expect.body.map(|text| format!("response.body.contains({})", json!(text))));
     let without = expect.body_without;
     assert.extend(without.map(|text| format!("!response.body.contains({})", json!(text))));
@@ -91,6 +95,7 @@ fn add_step(
     for (key, source) in stored {
         take.insert(key, assertion::value(source).ok_or(format!("it stores `{source}`"))?);
     }
+
     if flow.spec.target.is_empty() {
         flow.spec.target = target.splitn(4, '/').take(3).collect::<Vec<_>>().join("/");
     }

@@ -1,4 +1,4 @@
-//! Conditions and placeholders of Gatus, and the verdicts of their monitors.
+//! Tests for the Gatus importer, including that converted conditions evaluate as they do in Gatus.
 
 use crate::tests::{assert_gives, from_gatus as convert, yaml};
 use crate::{Imported, resource};
@@ -14,7 +14,8 @@ fn import(condition: &str) -> Imported {
     imported
 }
 
-/// Judges an answer with the status 200 by the condition's assertion. `${FIVE}` is 5.
+/// Evaluates the converted condition against an HTTP 200 response with `body`, substituting 5 for
+/// `${FIVE}`.
 fn is_up(condition: &str, body: &str) -> bool {
     let source = import(condition).monitors[0].spec.assert[0].replace("${FIVE}", "5");
     let seen = Observation { status: Some(200), ..Observation::bare(Outcome::Ok, None, "") };
@@ -72,6 +73,7 @@ fn assertions_give_the_verdicts_of_gatus() {
         assert_eq!(is_up(&format!("{left} == {right}"), body), is_equal, "{left} == {right}");
         assert_eq!(is_up(&format!("{left} != {right}"), body), !is_equal, "{left} != {right}");
     }
+
     for (condition, holds) in [
         ("[BODY].s > 3", true),
         ("[BODY].s < 3", false),

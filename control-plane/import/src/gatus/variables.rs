@@ -1,10 +1,10 @@
-//! Rewrites the environment variables of Gatus as those of `apply`.
+//! Translates Gatus's environment variable syntax to the syntax used by `apply`.
 //!
 //! | Gatus | `apply` |
 //! |---|---|
 //! | `$NAME`, `${NAME}` | `${NAME}` |
-//! | `$$` | `$`, and `$$` before `{` |
-//! | `$1`, `$?` and the shell's other special names | nothing, because no environment has them |
+//! | `$$` | `$`, or `$$` if followed by `{` |
+//! | `$1`, `$?` and other special shell parameters | Removed, because they are never set |
 
 use crate::draft::each_text;
 use serde_json::Value;
@@ -17,11 +17,15 @@ pub(super) fn rewrite(entry: &mut Value) -> Result<(), String> {
         Some(new) => *text = new,
         None => is_possible = false,
     });
+
     let why = "the whole monitor: a file cannot have `$` before a variable. Put it into the value";
-    is_possible.then_some(()).ok_or_else(|| why.to_owned())
+    if is_possible { Ok(()) } else { Err(why.to_owned()) }
 }
 
-/// `None` for a plain `$` before a variable, which `apply` would read as a plain `${`.
+/// Translates the variable references in a string.
+///
+/// Returns `None` if a literal `$` precedes a variable, because `apply` would read the result as an
+/// escaped `${`.
 fn rewritten(text: &str) -> Option<String> {
     let (mut done, mut rest) = (String::new(), text);
     while let Some((before, after)) = rest.split_once('$') {
@@ -37,6 +41,7 @@ fn rewritten(text: &str) -> Option<String> {
             Some(c) if SPECIAL.contains(c) => ("", &after[1..]),
             _ => after.split_at(word.unwrap_or(after.len())),
         };
+
         match name {
             "" if tail.len() == after.len() => done.push('$'),
             "" => {}

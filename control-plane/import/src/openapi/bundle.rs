@@ -1,6 +1,7 @@
-//! Joins a document with the files that its `$ref`s name. The caller reads them.
+//! Bundles a document with the external files that its `$ref`s point to. The caller is responsible
+//! for reading the files.
 //!
-//! Each file goes into the document, below `x-files`, and its references are changed to point there.
+//! Each file is embedded under the `x-files` key, and references are rewritten to point there.
 
 use super::document::{FILES_KEY, YAML_NODES, parse};
 use crate::file::decoded;
@@ -9,17 +10,19 @@ use serde_json::{Map, Value};
 use std::collections::BTreeSet;
 use url::Url;
 
-/// The most files of one document, and the bytes of all of them.
+/// Maximum number of files that a document may reference.
 const FILES: usize = 20_000;
+/// Maximum combined size of a document and the files that it references.
 pub const BYTES: usize = 512 * 1024 * 1024;
-/// Values of these keys are data or prose, whose references no monitor needs.
+/// Keys that hold examples or documentation. References inside them are not followed, because
+/// monitors don't need them.
 const NOT_FOLLOWED: [&str; 4] = ["example", "x-codeSamples", "x-code-samples", "x-examples"];
 
 #[derive(Debug)]
 pub struct Bundle {
     root: Value,
     location: Url,
-    /// Each file, or the reason why it is not read.
+    /// Maps each file name to its contents, or to a string explaining why it wasn't loaded.
     files: Map<String, Value>,
     seen: BTreeSet<Url>,
     wanted: Vec<Url>,
@@ -27,12 +30,13 @@ pub struct Bundle {
 }
 
 impl Bundle {
-    /// `location` is the `file:` or `http(s):` URL of the document.
+    /// Parses the root document, whose `file:` or `http(s):` URL is `location`.
     pub fn new(content: &[u8], location: Url) -> Result<Self> {
         let root = parse(&decoded(content), YAML_NODES);
         let mut root = super::document::embedded(
             root.map_err(|why| anyhow!("it is neither YAML nor JSON: {why}"))?,
         );
+
         let (files, seen, wanted) = Default::default();
         let mut bundle = Self {
             root: Value::Null,
@@ -46,16 +50,18 @@ impl Bundle {
         Ok(Self { root, ..bundle })
     }
 
-    /// The next file to read. It is below the document's folder, or at the origin of its URL.
+    /// Returns the next file for the caller to read. The file is always under the root document's
+    /// directory, or on the same HTTP origin.
     pub fn next_file(&mut self) -> Option<Url> {
         self.wanted.pop()
     }
 
-    /// Adds a file, or the reason why it cannot be read.
+    /// Adds a file's contents to the bundle, or records the error from reading it.
     pub fn add(&mut self, location: &Url, content: Result<Vec<u8>>) -> Result<()> {
         self.bytes += content.as_ref().map_or(0, Vec::len);
         ensure!(self.bytes <= BYTES, "the document and its files have more than {BYTES} bytes");
         ensure!(self.seen.len() <= FILES, "the document refers to more than {FILES} files");
+
         let content = content.map_err(|error| error.to_string());
         let file = content.and_then(|content| match parse(&decoded(&content), YAML_NODES) {
             Ok(mut value) if value.is_object() || value.is_array() => {
@@ -69,13 +75,16 @@ impl Bundle {
     }
 
     pub fn into_document(mut self) -> Value {
-        if let Some(fields) = self.root.as_object_mut().filter(|_| !self.files.is_empty()) {
+        if !self.files.is_empty()
+            && let Some(fields) = self.root.as_object_mut()
+        {
             fields.insert(FILES_KEY.to_owned(), self.files.into());
         }
         self.root
     }
 
-    /// Makes the references of the file at `base` point into the joined document.
+    /// Rewrites every `$ref` in `file`, which is located at `base`, to point into the bundled
+    /// document.
     fn redirect(&mut self, file: &mut Value, base: &Url) {
         let mut open = vec![file];
         while let Some(value) = open.pop() {
@@ -105,6 +114,7 @@ impl Bundle {
             *reference = format!("#{pointer}");
             return;
         }
+
         let key = self.key(&location);
         let step = key.replace('~', "~0").replace('/', "~1").replace('%', "%25");
         *reference = format!("#/{FILES_KEY}/{step}{pointer}");
@@ -128,7 +138,8 @@ impl Bundle {
         (!is_below).then_some("it is not a file below the folder of the document")
     }
 
-    /// The name of a file in messages and in the schemas. It does not show where the document is.
+    /// Returns the name used for a file in messages and schemas. The name is relative, so that it
+    /// doesn't reveal the document's location.
     fn key(&self, location: &Url) -> String {
         self.location.make_relative(location).unwrap_or_else(|| location.to_string())
     }
@@ -156,6 +167,7 @@ mod tests {
                     .expect("read");
             BTreeSet::from_iter(std::iter::from_fn(|| bundle.next_file().map(String::from)))
         };
+
         assert_eq!(wanted("file:///work/api.yaml"), ["file:///work/a/b.yaml".to_owned()].into());
         let beside =
             ["v1/a/b.yaml", "up.yaml", "etc/passwd"].map(|it| format!("https://a.example/{it}"));

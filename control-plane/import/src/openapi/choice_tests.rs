@@ -1,4 +1,4 @@
-//! Which operations, credentials and files an import takes.
+//! Tests for how an OpenAPI import selects operations, credentials and referenced files.
 
 use super::*;
 use crate::resource;
@@ -89,6 +89,7 @@ fn references_lead_through_files() {
         };
         bundle.add(&file, content.map(Vec::from)).expect("added");
     }
+
     let imported = import(&bundle.into_document(), "prefix: a");
     assert_eq!(
         imported.monitors[0].schema.as_ref().expect("a schema")["$defs"]["B"],

@@ -1,13 +1,13 @@
-//! Looks through `allOf` and `$ref`, which join several schemas for one value.
+//! Inspects schemas that are composed using `allOf` and `$ref`.
 
 use super::document::{Document, entries, items};
 use serde_json::Value;
 use std::collections::BTreeSet;
 
-/// The most joined schemas that are searched.
+/// Maximum number of composed schemas to visit.
 const PARTS: usize = 64;
 
-/// The schema, and those that it extends.
+/// Returns `schema` and all the schemas that it includes through `$ref` or `allOf`.
 fn parts<'a>(document: Document<'a>, schema: &'a Value) -> Vec<&'a Value> {
     let (mut parts, mut next) = (vec![schema], 0);
     while let Some(&part) = parts.get(next) {
@@ -19,7 +19,7 @@ fn parts<'a>(document: Document<'a>, schema: &'a Value) -> Vec<&'a Value> {
     parts
 }
 
-/// The properties that only requests have.
+/// Returns the names of the `writeOnly` properties, which never appear in responses.
 pub(super) fn write_only<'a>(document: Document<'a>, schema: &'a Value) -> BTreeSet<&'a str> {
     let is_write_only = |one| parts(document, one).iter().any(|part| part["writeOnly"] == true);
     let parts = parts(document, schema);
@@ -27,7 +27,8 @@ pub(super) fn write_only<'a>(document: Document<'a>, schema: &'a Value) -> BTree
     properties.filter(|(_, property)| is_write_only(property)).map(|(name, _)| name).collect()
 }
 
-/// Whether one of the `choices` extends their `parent`. A validator would then loop.
+/// Returns `true` if any of `branches` includes `parent`, which would send a validator into an
+/// infinite loop.
 pub(super) fn is_circular(document: Document<'_>, parent: &Value, choices: &Value) -> bool {
     items(choices).flat_map(|one| parts(document, one)).any(|part| std::ptr::eq(part, parent))
 }

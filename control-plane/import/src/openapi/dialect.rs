@@ -1,21 +1,23 @@
-//! What an agent can check of a schema: its patterns and its formats.
+//! Determines which JSON Schema `pattern` and `format` values an agent can validate.
 
 use hyperverge_protocol::schema::is_pattern;
 use std::collections::{BTreeMap, BTreeSet};
 
-/// `time` and `duration` are missing, because most frameworks do not write them as JSON Schema asks.
+/// Formats that are validated. `time` and `duration` are excluded, because most frameworks don't
+/// serialise them as JSON Schema specifies.
 const CHECKED: &str =
     "date date-time email hostname idn-email ipv4 ipv6 iri iri-reference uri uri-reference uuid";
-/// These only help to generate code.
+/// Formats that are only hints for code generators, and are ignored without a warning.
 const HINTS: &str = "binary byte double float int32 int64 password uint32 uint64";
-/// The most formats that the report names.
+/// Maximum number of unsupported formats listed in the warning.
 const NAMED: usize = 20;
 
-/// The schemas of a document share it.
+/// Tracks pattern and format support across all schemas in a document.
 #[derive(Debug)]
 pub(super) struct Dialect {
     checks_formats: bool,
-    /// Whether each pattern compiles. Documents repeat their patterns, and compiling is slow.
+    /// Caches whether each pattern compiles, because compilation is slow and documents often repeat
+    /// patterns.
     patterns: BTreeMap<String, bool>,
     unchecked: BTreeSet<String>,
 }

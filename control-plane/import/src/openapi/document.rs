@@ -1,6 +1,7 @@
-//! Reads a document, follows its references, and lists its operations.
+//! Parses an OpenAPI document, resolves its references and lists its operations.
 //!
-//! The document stays a JSON value, so that a mistake in one operation does not stop the others.
+//! The document is kept as untyped JSON, so that one malformed operation doesn't prevent the others
+//! from being imported.
 
 use crate::Json;
 use crate::documents::{self, Search};
@@ -11,11 +12,12 @@ use hyperverge_protocol::egress::percent_decode;
 use serde_json::Value;
 use serde_saphyr::options::{DuplicateKeyPolicy, NonFiniteFloatPolicy};
 
-/// The most keys and values of a YAML document. Large APIs exceed the parser's default.
+/// Maximum number of nodes in a YAML document. Large APIs exceed the parser's default limit.
 pub(super) const YAML_NODES: usize = 10_000_000;
-/// Has the other files of a document by name. A text says why one is not read.
+/// The key under which bundled files are stored by name. A file that couldn't be loaded is stored
+/// as an error string.
 pub(super) const FILES_KEY: &str = "x-files";
-/// The most references that lead from one to the next.
+/// Maximum length of a chain of references.
 const HOPS: usize = 32;
 const METHODS: [&str; 9] =
     ["get", "head", "post", "put", "patch", "delete", "options", "trace", "query"];
@@ -24,7 +26,7 @@ const METHODS: [&str; 9] =
 pub(super) enum Version {
     Swagger2,
     OpenApi30,
-    /// Also later versions, which keep its schemas.
+    /// OpenAPI 3.1, and later versions that use the same schema dialect.
     OpenApi31,
 }
 
@@ -38,7 +40,7 @@ pub(super) struct Document<'a> {
 pub(super) struct Operation<'a> {
     pub(super) method: &'static str,
     pub(super) path: &'a str,
-    /// What all operations of the path share.
+    /// The Path Item object, which holds the fields shared by all operations on this path.
     pub(super) item: &'a Value,
     pub(super) fields: &'a Value,
 }
@@ -53,7 +55,8 @@ impl Operation<'_> {
     }
 }
 
-/// The document itself, or the one that a ConfigMap or the like holds.
+/// Extracts an OpenAPI document from a wrapper such as a ConfigMap. Returns `root` unchanged if it
+/// is not a wrapper.
 pub(crate) fn embedded(root: Value) -> Value {
     let is_wanted = |value: &Value| value.get("paths").is_some() && Document::new(value).is_ok();
     if Document::new(&root).is_ok() {
@@ -65,10 +68,11 @@ pub(crate) fn embedded(root: Value) -> Value {
 }
 
 pub(crate) fn parse(text: &str, nodes: usize) -> Result<Value, String> {
-    // The JSON parser is many times faster.
+    // Try JSON first, because it parses much faster than YAML.
     if let Ok(root) = serde_json::from_str(text) {
         return Ok(root);
     }
+
     let options = serde_saphyr::options! {
         strict_booleans: true,
         leading_zero_numbers_as_strings: true,
@@ -84,19 +88,19 @@ pub(crate) fn parse(text: &str, nodes: usize) -> Result<Value, String> {
     root.map(|Json(root)| root).map_err(|error| crate::yaml_message(&error))
 }
 
-/// The items of a list. Anything else has none.
+/// Iterates over an array's elements. Yields nothing for any other value.
 pub(super) fn items(value: &Value) -> impl Iterator<Item = &Value> {
     value.as_array().into_iter().flatten()
 }
 
-/// The keys and values of an object. Anything else has none.
+/// Iterates over an object's keys and values. Yields nothing for any other value.
 pub(super) fn entries(value: &Value) -> impl Iterator<Item = (&str, &Value)> {
     value.as_object().into_iter().flatten().map(|(key, value)| (key.as_str(), value))
 }
 
 impl<'a> Document<'a> {
     pub(super) fn new(root: &'a Value) -> Result<Self> {
-        // YAML reads `2.0` without quotes as a number.
+        // Convert the version to a string first, because YAML parses an unquoted `2.0` as a number.
         let version = match (plain(&root["openapi"]), plain(&root["swagger"])) {
             (openapi, _) if openapi == "3" || openapi.starts_with("3.0") => Version::OpenApi30,
             (openapi, _) if openapi.starts_with("3.") => Version::OpenApi31,
@@ -106,7 +110,8 @@ impl<'a> Document<'a> {
         Ok(Self { root, version })
     }
 
-    /// What one reference names. `Err` says why there is nothing.
+    /// Returns the value that a single `$ref` points to, or a message explaining why it wasn't
+    /// found.
     pub(super) fn target(self, reference: &str) -> Result<&'a Value, String> {
         let Some(pointer) = reference.strip_prefix('#') else {
             return Err(format!("`{reference}` is in another file, which is not read"));
@@ -116,6 +121,7 @@ impl<'a> Document<'a> {
         let Some(in_file) = pointer.strip_prefix(&format!("/{FILES_KEY}/")) else {
             return target.ok_or_else(|| format!("`{reference}` is not in the document"));
         };
+
         let (file, part) = in_file.split_once('/').unwrap_or((in_file, ""));
         let file = unescaped(&file.replace("%25", "%"));
         match self.root[FILES_KEY][&file].as_str() {
@@ -124,7 +130,8 @@ impl<'a> Document<'a> {
         }
     }
 
-    /// The value at a JSON pointer. In a document of several files, its way may lead through references.
+    /// Looks up a JSON pointer. References along the path are followed, since a bundled document
+    /// can contain them at any level.
     fn at(self, pointer: &str, hops: &mut usize) -> Option<&'a Value> {
         let mut value = self.root;
         for step in pointer.strip_prefix('/').map(|steps| steps.split('/')).into_iter().flatten() {
@@ -141,7 +148,7 @@ impl<'a> Document<'a> {
         (pointer.is_empty() || pointer.starts_with('/')).then_some(value)
     }
 
-    /// Follows references to a value that is not a reference.
+    /// Follows a chain of references and returns the final value.
     pub(super) fn resolve(self, mut value: &'a Value) -> Result<&'a Value, String> {
         for _ in 0..=HOPS {
             let Some(reference) = value["$ref"].as_str() else { return Ok(value) };
@@ -150,7 +157,7 @@ impl<'a> Document<'a> {
         Err(format!("more than {HOPS} references lead from one to the next"))
     }
 
-    /// Lists the operations by path, and reports the paths that cannot be read.
+    /// Lists all operations by path, recording an omission for any path that can't be resolved.
     pub(super) fn operations(self, imported: &mut Imported) -> Vec<Operation<'a>> {
         let mut operations = Vec::new();
         let paths =
@@ -158,11 +165,13 @@ impl<'a> Document<'a> {
         for (path, item) in entries(paths.unwrap_or(&Value::Null)) {
             let item = match self.resolve(item) {
                 _ if path.starts_with("x-") => continue,
-                // Other text could continue the host of the base URL.
+                // Without a leading slash, appending the path to the base URL could change its
+                // host.
                 _ if !path.starts_with('/') => Err("a path must begin with /".to_owned()),
                 item => item,
             };
             let Ok(item) = item.map_err(|why| imported.leave_out(path, why)) else { continue };
+
             for (method, fields) in METHODS.into_iter().filter_map(|it| Some((it, item.get(it)?))) {
                 let operation = Operation { method, path, item, fields };
                 match self.resolve(fields) {
@@ -175,7 +184,7 @@ impl<'a> Document<'a> {
     }
 }
 
-/// A step of a JSON pointer as a key.
+/// Decodes the `~0` and `~1` escapes in a JSON pointer segment.
 fn unescaped(step: &str) -> String {
     step.replace("~1", "/").replace("~0", "~")
 }

@@ -1,13 +1,13 @@
-//! Finds a value for a parameter in its examples, its default, or its only allowed value.
+//! Finds a value for a parameter from its examples, its default or its only allowed value.
 
 use super::document::{Document, entries, items, plain};
 use serde_json::{Value, json};
 
-/// How many nested schemas are searched.
+/// Maximum depth of nested schemas to search.
 const DEPTH: usize = 8;
 
 pub(super) fn of(document: Document<'_>, parameter: &Value) -> Option<Value> {
-    // A parameter with `content` is one text, whatever its type.
+    // A parameter defined with `content` is serialised as a single string, regardless of its type.
     if let Some((_, media)) = entries(&parameter["content"]).next() {
         let value = search(document, parameter, DEPTH).or_else(|| search(document, media, DEPTH));
         return value.map(|value| json!(plain(&value)));
@@ -15,7 +15,8 @@ pub(super) fn of(document: Document<'_>, parameter: &Value) -> Option<Value> {
     search(document, parameter, DEPTH)
 }
 
-/// Whether the value of a parameter is a default or a choice, which the API must accept.
+/// Returns `true` if the parameter's value comes from `default`, `enum` or `const`, so the API is
+/// certain to accept it.
 pub(super) fn is_fixed(document: Document<'_>, parameter: &Value) -> bool {
     let schema = document.resolve(&parameter["schema"]).unwrap_or(&Value::Null);
     let has = |key: &str| parameter.get(key).or_else(|| schema.get(key));
@@ -23,7 +24,8 @@ pub(super) fn is_fixed(document: Document<'_>, parameter: &Value) -> bool {
         || has("default").is_some_and(|it| of(document, parameter).as_ref() == Some(it))
 }
 
-/// Searches a parameter or a schema. In Swagger 2.0, a parameter is both.
+/// Searches a parameter or schema for a usable value. Both are handled alike, because Swagger 2.0
+/// puts schema keywords directly on parameters.
 fn search(document: Document<'_>, fields: &Value, depth: usize) -> Option<Value> {
     let depth = depth.checked_sub(1)?;
     let named = entries(&fields["examples"]).filter_map(|(_, one)| document.resolve(one).ok());
@@ -37,6 +39,7 @@ fn search(document: Document<'_>, fields: &Value, depth: usize) -> Option<Value>
     if own.is_some() {
         return own.cloned();
     }
+
     if let Some(item) = fields.get("items") {
         return search(document, item, depth).map(|item| json!([item]));
     }

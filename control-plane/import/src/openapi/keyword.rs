@@ -1,17 +1,18 @@
-//! Translates the keywords that hold no other schema to JSON Schema 2020-12.
+//! Translates keywords that contain no subschemas to JSON Schema 2020-12.
 //!
-//! Only known keywords with well-formed values stay. So annotations and extensions go, and a slip
-//! such as `required: true` does not cost the whole schema.
+//! Only known keywords with well-formed values are kept. This removes annotations and extensions,
+//! and prevents a mistake such as `required: true` from invalidating the whole schema.
 
 use super::document::items;
 use serde_json::{Map, Value, json};
 use std::collections::BTreeSet;
 
 const TYPES: [&str; 7] = ["array", "boolean", "integer", "null", "number", "object", "string"];
-/// Keywords beside which a type with `null` does not allow null.
+/// Keywords that can reject null even if `type` allows it.
 const COMBINATIONS: [&str; 7] = ["$ref", "allOf", "anyOf", "const", "if", "not", "oneOf"];
 
-/// Returns the rules of `schema` about its own value. Responses lack the `write_only` properties.
+/// Returns the schema's own validation keywords, excluding subschemas. `write_only` properties are
+/// made optional, because responses omit them.
 pub(super) fn rules(
     schema: &Map<String, Value>,
     write_only: &BTreeSet<&str>,
@@ -35,6 +36,7 @@ pub(super) fn rules(
         "uniqueItems" => (value == true).then(|| value.clone()),
         _ => None,
     };
+
     let kept = schema.iter().filter_map(|(key, value)| Some((key.clone(), rule(key, value)?)));
     let mut rules: Map<String, Value> = kept.collect();
     for (flag, bound) in [("exclusiveMinimum", "minimum"), ("exclusiveMaximum", "maximum")] {
@@ -47,10 +49,10 @@ pub(super) fn rules(
     rules
 }
 
-/// `None` for a type that JSON lacks, such as `file`.
+/// Translates the `type` keyword. Returns `None` for non-JSON types such as `file`.
 fn types(value: &Value) -> Option<Value> {
     let known = |one: &Value| {
-        // YAML reads `null` without quotes as no value.
+        // YAML parses an unquoted `null` as a null value rather than a string.
         let word = if one.is_null() { "null" } else { one.as_str()? };
         TYPES.into_iter().find(|known| *known == word)
     };
@@ -73,11 +75,12 @@ pub(super) fn is_nullable(schema: &Value) -> bool {
     schema["nullable"] == true || schema["x-nullable"] == true
 }
 
-/// Lets a translated schema accept null too.
+/// Extends a translated schema to also accept null.
 pub(super) fn or_null(mut rules: Map<String, Value>) -> Value {
     if COMBINATIONS.into_iter().any(|keyword| rules.contains_key(keyword)) {
         return json!({ "anyOf": [{ "type": "null" }, rules] });
     }
+
     for (keyword, null) in [("type", json!("null")), ("enum", Value::Null)] {
         let Some(allowed) = rules.get_mut(keyword) else { continue };
         if allowed.is_string() {

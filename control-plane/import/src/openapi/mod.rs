@@ -1,15 +1,15 @@
-//! Converts the GET operations of a Swagger 2.0, OpenAPI 3.0 or OpenAPI 3.1 document.
+//! Converts the GET operations in a Swagger 2.0, OpenAPI 3.0 or OpenAPI 3.1 document to monitors.
 //!
-//! It reads no file. For the command line, `bundle` joins a document with its other files first.
+//! This module does no file I/O. The CLI first uses `bundle` to inline any referenced files.
 //!
-//! | part of a monitor | module |
+//! | Concern | Modules |
 //! |---|---|
-//! | whether there is one | `selection` |
-//! | name | `name` |
-//! | target and headers | `server`, `parameter`, `example`, `style`, `request` |
-//! | credentials | `security` |
-//! | expected status and content type | `response` |
-//! | schema | `schema`, `translation`, `keyword`, `composition` |
+//! | Selecting operations | `selection` |
+//! | Monitor names | `name` |
+//! | Target and headers | `server`, `parameter`, `example`, `style`, `request` |
+//! | Credentials | `security` |
+//! | Expected status and content type | `response` |
+//! | Response schema | `schema`, `translation`, `keyword`, `composition` |
 
 mod bundle;
 #[cfg(test)]
@@ -52,10 +52,10 @@ pub(crate) use document::{embedded, parse};
 pub use options::{Options, base_url};
 pub use server::BaseUrlError;
 
-/// The most operations of a document.
+/// Maximum number of operations in a document.
 const OPERATIONS: usize = 50_000;
 
-/// What the operations of one document share.
+/// State shared while converting a document's operations.
 struct Importer<'a> {
     document: Document<'a>,
     options: &'a Options,
@@ -70,7 +70,8 @@ pub fn title(root: &Value) -> &str {
     root["info"]["title"].as_str().unwrap_or("api")
 }
 
-/// `location` is the URL of the document, if it has one. A relative server is relative to it.
+/// Converts an OpenAPI document to monitors. `location` is the document's URL, if any, and is used
+/// to resolve relative server URLs.
 pub fn convert(root: &Value, location: Option<&Url>, options: &Options) -> Result<Imported> {
     add(root, location, options, Imported::default())
 }
@@ -84,6 +85,7 @@ pub(crate) fn add(
     let document = Document::new(root)?;
     let operations = document.operations(&mut imported);
     ensure!(operations.len() <= OPERATIONS, "the document has more than {OPERATIONS} operations");
+
     let (reads, others): (Vec<_>, Vec<_>) = operations.iter().partition(|one| one.method == "get");
     let mut importer = Importer {
         document,
@@ -94,15 +96,18 @@ pub(crate) fn add(
         credentials: Credentials::new(document, options.credentials.as_deref())?,
         prefix: imported.prefix(options.prefix.as_deref(), title(root)),
     };
+
     for operation in others.into_iter().filter(|one| selection::is_chosen(options, one)) {
         imported.leave_out(&operation.title(), "only GET operations are imported");
     }
-    // A name must not depend on which others are chosen.
+    // Generate names for all GET operations before filtering, so that names don't depend on the
+    // selection.
     for (operation, name) in reads.iter().zip(name::all(&importer.prefix, &reads)) {
         if selection::is_chosen(options, operation) {
             imported.add_as(&name, &operation.title(), importer.monitor(operation));
         }
     }
+
     for name in importer.values.unused() {
         imported.leave_out(&format!("--value {name}"), "no GET operation has this parameter");
     }
@@ -124,12 +129,14 @@ impl<'a> Importer<'a> {
         let document = self.document;
         let mut request = Request::new(self.servers.of(operation)?, operation.path);
         let mut draft = Draft::new(Kind::Http, "");
+
         self.credentials.add(operation, &self.prefix, &mut request, &mut draft)?;
         parameter::add(document, operation, &mut self.values, &mut request, &mut draft)?;
         let source = response::add(document, operation, &mut request, &mut draft)?;
         if self.options.no_content_type {
             draft.spec.warn.headers.clear();
         }
+
         request.add_to(&mut draft);
         security::note_visible_keys(&mut draft);
         if let Some(source) = source {

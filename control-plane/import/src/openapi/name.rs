@@ -1,11 +1,12 @@
-//! Names monitors after their operations.
+//! Derives monitor names from OpenAPI operations.
 //!
-//! `apply` finds a monitor by its name, so a name must not depend on the order of operations.
+//! Names must not depend on the order of operations, because `apply` identifies monitors by name.
 
 use super::document::Operation;
 use crate::name::{distinct, words};
 
-/// A name for each operation. A long or shared name ends with a hash of the path.
+/// Returns a monitor name for each operation. Names that are duplicated or too long get a hash of
+/// the path as a suffix.
 pub(super) fn all(prefix: &str, operations: &[&Operation<'_>]) -> Vec<String> {
     let name = |operation: &Operation<'_>| match operation.id().unwrap_or(operation.path) {
         "/" => format!("{prefix}-root"),

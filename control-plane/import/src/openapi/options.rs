@@ -1,4 +1,5 @@
-//! The choices of `import openapi`. An import into a folder keeps them for the next one.
+//! Options for `import openapi`. When importing into a directory, they are saved for the next
+//! import.
 
 use super::server;
 use crate::values;
@@ -7,42 +8,45 @@ use serde::{Deserialize, Serialize};
 #[derive(Debug, Default, Clone, Serialize, Deserialize, clap::Args)]
 #[serde(default, deny_unknown_fields)]
 pub struct Options {
-    /// Where the API runs. A URL without a path keeps the base path of the document. The default
-    /// is the document's server.
+    /// Base URL of the API. If the URL has no path, the document's base path is kept. Defaults to
+    /// the server URL in the document.
     #[arg(long, value_name = "URL", value_parser = base_url)]
     pub base_url: Option<String>,
-    /// The value of a parameter, such as `id=42`, or `getOrder.id=42` for one operation. Can be
+    /// Set a parameter value, such as `id=42`, or `getOrder.id=42` for a single operation. Can be
     /// repeated.
     #[arg(long = "value", value_name = "NAME=VALUE", value_parser = values::pair)]
     #[serde(with = "values")]
     pub values: Vec<(String, String)>,
-    /// The beginning of each monitor's name. The default is the document's title.
+    /// Prefix for monitor names. Defaults to the document title.
     #[arg(long, value_name = "NAME")]
     pub prefix: Option<String>,
-    /// Import the operations with this tag. Can be repeated, and adds to --path and --operation.
+    /// Import operations with this tag, in addition to any selected by --path and --operation. Can
+    /// be repeated.
     #[arg(long = "tag", value_name = "TAG")]
     pub tags: Vec<String>,
-    /// Import the operations at this path and below it. `*` stands for any one part.
+    /// Import operations at or under this path. `*` matches any single path segment.
     #[arg(long = "path", value_name = "PATH")]
     pub paths: Vec<String>,
-    /// Import the operation with this id or path, even if it is deprecated or seems to change something.
+    /// Import the operation with this ID or path, even if it is deprecated or appears to have side
+    /// effects.
     #[arg(long = "operation", value_name = "ID")]
     pub operations: Vec<String>,
-    /// Leave out the operations with this tag or id, or at this path and below it.
+    /// Skip operations with this tag or ID, or at or under this path.
     #[arg(long, value_name = "TAG_PATH_OR_ID")]
     pub exclude: Vec<String>,
-    /// The security scheme to use, or `none`. The default prefers a token to a password or a cookie.
+    /// Security scheme to use, or `none`. By default, tokens are preferred over passwords and
+    /// cookies.
     #[arg(long, value_name = "SCHEME")]
     pub credentials: Option<String>,
-    /// Do not check formats such as `date-time` and `email`.
+    /// Skip validation of string formats such as `date-time` and `email`.
     #[arg(long)]
     pub no_formats: bool,
-    /// Do not check the content type of answers.
+    /// Skip validation of the response content type.
     #[arg(long)]
     pub no_content_type: bool,
 }
 
-/// Checks `--base-url`.
+/// Validates and trims the `--base-url` argument.
 pub fn base_url(text: &str) -> Result<String, server::BaseUrlError> {
     server::base_url(text).map(|_| text.trim().to_owned())
 }

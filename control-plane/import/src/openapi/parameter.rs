@@ -1,4 +1,4 @@
-//! Gives the parameters of an operation their values.
+//! Assigns values to an operation's parameters.
 
 use super::document::{Document, Operation, items};
 use super::request::{Place, Request};
@@ -8,7 +8,7 @@ use crate::values;
 use serde_json::{Value, json};
 use std::collections::{BTreeMap, BTreeSet};
 
-/// The values of `--value`, and which of them a parameter has taken.
+/// Parameter values supplied with `--value`, and a record of which have been used.
 #[derive(Debug)]
 pub(super) struct Values<'a> {
     given: &'a [(String, String)],
@@ -24,7 +24,8 @@ impl<'a> Values<'a> {
         self.given.iter().map(|(name, _)| name.as_str()).filter(|name| !self.used.contains(name))
     }
 
-    /// A value for this operation wins over one for all. `${NAME}` stays a variable.
+    /// Looks up a parameter's value and marks it as used. An operation-specific value takes
+    /// precedence over a global one, and `${NAME}` is preserved as a variable reference.
     fn take(&mut self, operation: &Operation<'_>, name: &str, draft: &mut Draft) -> Option<Value> {
         let given = self.given;
         let find = |name: &str| given.iter().rfind(|(known, _)| known == name);
@@ -35,7 +36,8 @@ impl<'a> Values<'a> {
     }
 }
 
-/// Adds the required parameters, and the optional ones that `--value` names.
+/// Adds all required parameters to the request, along with any optional parameters supplied with
+/// `--value`.
 pub(super) fn add(
     document: Document<'_>,
     operation: &Operation<'_>,
@@ -52,13 +54,14 @@ pub(super) fn add(
             (value.is_none() && !example::is_fixed(document, parameter)).then(|| name.clone()),
         );
         let value = value.or_else(|| example::of(document, parameter));
-        // These texts would lead to another path.
+        // Reject empty and dot segments, which would change the request path.
         let text = value.map(|value| style::path(parameter, &name, &value));
         match text.filter(|text| !matches!(text.as_str(), "" | "." | "..")) {
             Some(text) => request.path = request.path.replace(&format!("{{{name}}}"), &text),
             None => missing.push(name),
         }
     }
+
     for (&(place, name), parameter) in &parameters {
         let Some(place) = Place::of(place) else { continue };
         let is_header = |known: &str| place == Place::Header && name.eq_ignore_ascii_case(known);
@@ -68,8 +71,9 @@ pub(super) fn add(
         if has_credentials {
             continue;
         }
+
         let is_required = parameter["required"] == true;
-        // An example of credentials is made up.
+        // Never use an example for `Authorization`, because example credentials are not real.
         let example = || example::of(document, parameter).filter(|_| !is_authorization);
         let value = values.take(operation, name, draft);
         let is_id =
@@ -77,6 +81,7 @@ pub(super) fn add(
         if value.is_none() && is_required && is_id && !example::is_fixed(document, parameter) {
             made_up.push(name.to_owned());
         }
+
         match value.or_else(|| is_required.then(example).flatten()) {
             Some(value) if place == Place::Query => {
                 for (name, value) in style::query(document.version, parameter, name, &value) {
@@ -88,6 +93,7 @@ pub(super) fn add(
             None => missing.push(name.to_owned()),
         }
     }
+
     if needs_body(document, operation, &parameters) {
         return Err("it needs a body, which a GET check does not send".to_owned());
     }
@@ -104,10 +110,10 @@ pub(super) fn add(
     Ok(())
 }
 
-/// Parameters by place and name.
+/// Parameter definitions, keyed by `(location, name)`.
 type Parameters<'a> = BTreeMap<(&'a str, &'a str), &'a Value>;
 
-/// Those of the operation replace those of its path.
+/// Collects an operation's parameters. Operation-level definitions override path-level ones.
 fn declared<'a>(
     document: Document<'a>,
     operation: &Operation<'a>,

@@ -1,21 +1,21 @@
-//! The URL and the headers of an operation, while parameters and credentials are added.
+//! Builds the URL and headers for an operation's request.
 
 use crate::draft::Draft;
 use std::collections::BTreeMap;
 use url::Url;
 
-/// All texts are encoded already.
+/// A request under construction. All values must already be encoded.
 #[derive(Debug)]
 pub(super) struct Request {
     pub(super) base: Url,
-    /// Has `{name}` for each parameter without a value.
+    /// The path template, with a `{name}` placeholder for each parameter that has no value yet.
     pub(super) path: String,
     query: Vec<(String, String)>,
     headers: BTreeMap<String, String>,
     cookies: Vec<(String, String)>,
 }
 
-/// Where a request carries a parameter or a key, beside its path.
+/// The location of a non-path parameter or API key in a request.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub(super) enum Place {
     Query,
@@ -36,12 +36,13 @@ impl Place {
 
 impl Request {
     pub(super) fn new(base: Url, path: &str) -> Self {
-        // Some documents add a fragment, to have two operations for one path.
+        // Strip any fragment. Some documents use fragments to define several operations on the same
+        // path.
         let path = path.split('#').next().unwrap_or(path).to_owned();
         Self { base, path, query: Vec::new(), headers: BTreeMap::new(), cookies: Vec::new() }
     }
 
-    /// The names of the path's parameters that have no value yet.
+    /// Returns the names of the path parameters that have no value yet.
     pub(super) fn placeholders(&self) -> Vec<String> {
         let closed = self.path.split('{').skip(1).filter_map(|rest| rest.split_once('}'));
         closed.map(|(name, _)| name.to_owned()).collect()
@@ -70,12 +71,14 @@ impl Request {
             let pairs = pairs.iter().map(|(name, value)| format!("{name}={value}"));
             pairs.collect::<Vec<_>>().join(gap)
         };
+
         let base = self.base.as_str().trim_end_matches('/');
         let mut target = format!("{base}{}", self.path.replace(' ', "%20"));
         if !self.query.is_empty() {
             target.push(if target.contains('?') { '&' } else { '?' });
             target.push_str(&joined(&self.query, "&"));
         }
+
         draft.spec.target = target;
         draft.spec.http.headers = self.headers;
         if !self.cookies.is_empty() {

@@ -1,4 +1,5 @@
-//! Reads the successful responses of an operation: their statuses, content types and schemas.
+//! Derives the expected status codes, content types and schema from an operation's successful
+//! responses.
 
 use super::document::{Document, Operation, Version, entries, items};
 use super::request::{Place, Request};
@@ -9,14 +10,15 @@ use std::collections::BTreeSet;
 
 const REDIRECTS: [u16; 6] = [300, 301, 302, 303, 307, 308];
 
-/// One form of a response's body.
+/// One representation of a response body: a media type and its schema.
 #[derive(Clone, Copy)]
 struct Body<'a> {
     media_type: &'a str,
     schema: &'a Value,
 }
 
-/// Sets the expected status, the content type and `Accept`. Returns the body's schema as the document has it.
+/// Sets the expected status codes, the expected content type and the `Accept` header. Returns the
+/// untranslated response schema, if there is one.
 pub(super) fn add(
     document: Document<'_>,
     operation: &Operation<'_>,
@@ -34,23 +36,30 @@ pub(super) fn add(
             draft.spec.http.stream = true;
             request.add(Place::Header, "Accept".to_owned(), "text/event-stream".to_owned());
         }
-        // Generators declare JSON for every answer that they know nothing about.
+
+        // Don't trust a JSON media type without a usable schema, because generators declare JSON
+        // for any response that they can't describe.
         let says_little = |body: &Body<'_>| {
             body.media_type.contains('*')
                 || (essence(body).ends_with("json")
                     && (crate::loose::is_empty(body.schema) || !is_json(document, body)))
         };
         let is_known = !forms.is_empty() && !forms.iter().any(says_little);
-        types = types
-            .filter(|_| is_known)
-            .map(|known| known.into_iter().chain(forms.iter().map(essence)).collect());
+        if !is_known {
+            types = None;
+        } else if let Some(collected) = &mut types {
+            collected.extend(forms.iter().map(essence));
+        }
+
         let is_checked = |body: &Body<'_>| body.schema.is_object() && is_json(document, body);
         let forms = forms.into_iter().filter(is_checked);
         bodies.push(forms.min_by_key(|body| essence(body) != "application/json"));
     }
+
     if let Some(types) = types.filter(|types| !types.is_empty()) {
         draft.spec.warn.headers.insert("Content-Type".to_owned(), pattern(&types));
     }
+
     let Some(first) = bodies.iter().flatten().next() else { return Ok(None) };
     match request.get(Place::Header, "accept") {
         Some(accept) if !accept.contains("json") && !accept.contains('*') => {
@@ -62,6 +71,7 @@ pub(super) fn add(
         }
         _ => {}
     }
+
     if bodies.iter().any(Option::is_none) {
         draft.leave_out("the schema: only some of its successful responses have one");
         return Ok(None);
@@ -74,7 +84,7 @@ pub(super) fn add(
     }))
 }
 
-/// Matches each of these media types, with any parameters.
+/// Builds a regex that matches any of the given media types, with or without parameters.
 fn pattern(types: &BTreeSet<String>) -> String {
     let escape = |c: char| {
         if c.is_ascii_punctuation() && !"/-_<>".contains(c) { format!("\\{c}") } else { c.into() }
@@ -83,7 +93,8 @@ fn pattern(types: &BTreeSet<String>) -> String {
     format!("(?i)^({}) *(;|$)", types.join("|"))
 }
 
-/// Returns the responses whose body a check may see.
+/// Sets the monitor's expected status codes, and returns the responses whose bodies a check might
+/// receive.
 fn expect_status<'a>(responses: &'a Value, draft: &mut Draft) -> Result<Vec<&'a Value>, String> {
     let listed = || {
         entries(responses).filter_map(|(key, one)| Some((key.parse::<StatusRange>().ok()?, one)))
@@ -93,6 +104,7 @@ fn expect_status<'a>(responses: &'a Value, draft: &mut Draft) -> Result<Vec<&'a 
     let statuses_of_redirects = listed().map(|(status, _)| status);
     let redirects: Vec<_> =
         statuses_of_redirects.filter(|status| REDIRECTS.contains(&status.first)).collect();
+
     if !statuses.is_empty() {
         draft.spec.expect.status = statuses;
     } else if !redirects.is_empty() {
@@ -101,7 +113,8 @@ fn expect_status<'a>(responses: &'a Value, draft: &mut Draft) -> Result<Vec<&'a 
     } else if responses.get("101").is_some() {
         return Err("it switches protocols: write a monitor with `type: websocket`".to_owned());
     } else if listed().next().is_none() {
-        // Beside other responses, `default` usually describes errors.
+        // Only use `default` if it is the sole response, because otherwise it usually describes
+        // errors.
         return Ok(Vec::from_iter(responses.get("default")));
     }
     Ok(successes)
@@ -118,6 +131,7 @@ fn forms<'a>(
             .map(|(media_type, one)| Body { media_type, schema: &one["schema"] })
             .collect();
     }
+
     let produces = operation.fields.get("produces").unwrap_or(&document.root["produces"]);
     let mut types: Vec<&str> = items(produces).filter_map(Value::as_str).collect();
     if types.is_empty() {
@@ -126,7 +140,7 @@ fn forms<'a>(
     types.into_iter().map(|media_type| Body { media_type, schema: &response["schema"] }).collect()
 }
 
-/// The media type without its parameters.
+/// Returns the media type in lower case, without parameters.
 fn essence(body: &Body<'_>) -> String {
     body.media_type.split(';').next().unwrap_or_default().trim().to_ascii_lowercase()
 }
@@ -135,7 +149,7 @@ fn is_json(document: Document<'_>, body: &Body<'_>) -> bool {
     let schema = document.resolve(body.schema).unwrap_or(body.schema);
     match essence(body).as_str() {
         _ if schema["type"] == "file" || schema["format"] == "binary" => false,
-        // Generators write this for JSON, and with the type `string` for plain text.
+        // Generators use `*/*` for JSON, except with a `string` schema, where it means plain text.
         "*/*" => schema["type"] != "string",
         other => other.ends_with("/json") || other.ends_with("+json"),
     }

@@ -1,4 +1,4 @@
-//! Cuts the schema of a response out of its document, and gives it to the monitor.
+//! Extracts a self-contained response schema from a document and attaches it to the monitor.
 
 use super::dialect::Dialect;
 use super::document::Document;
@@ -7,7 +7,8 @@ use crate::draft::Draft;
 use hyperverge_protocol::schema::Schema;
 use serde_json::Value;
 
-/// Sets `warn.schema`, or reports why not. The monitor is of use without it.
+/// Sets `warn.schema`. A schema that can't be converted is reported as an omission, because the
+/// monitor is still useful without it.
 pub(super) fn add(
     document: Document<'_>,
     source: &Value,
@@ -17,14 +18,14 @@ pub(super) fn add(
     match cut(document, source, dialect) {
         Ok((schema, left_out)) => {
             draft.left_out.extend(left_out);
-            draft.schema =
-                Some(schema).filter(|one| one.as_object().is_some_and(|one| !one.is_empty()));
+            let has_constraints = schema.as_object().is_some_and(|keywords| !keywords.is_empty());
+            draft.schema = has_constraints.then_some(schema);
         }
         Err(rule) => draft.leave_out(format!("the schema: it {rule}")),
     }
 }
 
-/// Returns a schema that needs nothing else, and the rules that it lacks.
+/// Returns a self-contained schema, and a description of each constraint that had to be dropped.
 fn cut(
     document: Document<'_>,
     source: &Value,
@@ -47,7 +48,7 @@ mod tests {
     use crate::tests::yaml;
     use serde_json::json;
 
-    /// Cuts the schema `A` out of a document with these schemas.
+    /// Extracts the schema named `A` from a document with the given definitions.
     fn cut_of(version: &str, schemas: Value) -> Result<(Value, Vec<String>), String> {
         let root = json!({ "openapi": version, "definitions": schemas });
         let document = Document::new(&root).expect("a document");

@@ -1,6 +1,6 @@
-//! One security scheme, and the credentials that it gives a monitor.
+//! Converts an OpenAPI security scheme to monitor credentials.
 //!
-//! Each secret is an environment variable, which `apply` puts in.
+//! Secrets are written as environment variable references, which `apply` substitutes.
 
 use super::document::{items, plain};
 use super::request::{Place, Request};
@@ -13,7 +13,7 @@ use url::Url;
 const FIXED_TOKEN: &str =
     "the sign-in of a person: the monitor sends a fixed token, which you must renew";
 
-/// A scheme that a monitor can use.
+/// A security scheme that monitors support.
 pub(super) enum Scheme<'a> {
     Bearer,
     Basic,
@@ -23,12 +23,13 @@ pub(super) enum Scheme<'a> {
         token_url: Url,
         scopes: Vec<String>,
     },
-    /// A token that only a person can get, by OAuth 2 or OpenID Connect.
+    /// An OAuth 2.0 or OpenID Connect token that requires an interactive sign-in.
     PersonalToken,
 }
 
 impl Scheme<'_> {
-    /// Lower is better: a token, a key that logs may show, a password, and what expires soon.
+    /// Returns the scheme's preference rank, where lower is better. Header tokens come first, then
+    /// query keys (which may be logged), then passwords, and finally short-lived credentials.
     pub(super) fn rank(&self) -> u8 {
         match self {
             Self::Bearer | Self::ClientCredentials { .. } | Self::Key(Place::Header, _) => 1,
@@ -64,6 +65,7 @@ pub(super) fn add(scheme: Scheme<'_>, stem: &str, request: &mut Request, draft: 
     if matches!(scheme, Scheme::PersonalToken) {
         draft.notes.push(FIXED_TOKEN);
     }
+
     let mut secret = |ending: &str| {
         draft.secret(&format!("{}{ending}", stem.strip_suffix(ending).unwrap_or(stem)))
     };

@@ -1,4 +1,4 @@
-//! Chooses among the security schemes of an operation.
+//! Selects the security scheme to use for each operation.
 
 use super::document::{Document, Operation, Version, entries, items};
 use super::request::{Place, Request};
@@ -14,18 +14,18 @@ use url::Url;
 const VISIBLE_KEY: &str = "the protection of its key, which viewers can read under this name of a \
     header or parameter: set its variable to `{{secret.NAME}}` of a named secret";
 
-/// The schemes that a request needs together, each with its name.
+/// A set of named security schemes that a request must satisfy together.
 type Requirement<'a> = Vec<(&'a str, Scheme<'a>)>;
 
 pub(super) struct Credentials<'a> {
     document: Document<'a>,
-    /// The schemes of the document by name.
+    /// The document's security scheme definitions, keyed by name.
     defined: &'a Value,
     wish: Wish<'a>,
     pub(super) warnings: BTreeSet<String>,
 }
 
-/// `--credentials`.
+/// The security scheme requested with `--credentials`.
 #[derive(Clone, Copy, PartialEq, Eq)]
 enum Wish<'a> {
     Best,
@@ -40,6 +40,7 @@ impl<'a> Credentials<'a> {
             Version::OpenApi30 | Version::OpenApi31 => "#/components/securitySchemes",
         });
         let defined = defined.and_then(|it| document.resolve(it)).unwrap_or(&Value::Null);
+
         let names: Vec<&str> = entries(defined).map(|(name, _)| name).collect();
         let wish = match wanted.map(str::trim) {
             None => Wish::Best,
@@ -80,12 +81,14 @@ impl<'a> Credentials<'a> {
             operation.fields.get("security").or_else(|| self.document.root.get("security"));
         let mut choices: Vec<_> = match (listed, self.wish) {
             (_, Wish::Anonymous) | (None, Wish::Best) => Vec::new(),
-            // Many documents define a scheme, and do not say where it is needed.
+            // Use the requested scheme anyway, because many documents define a scheme without
+            // saying which operations need it.
             (None, Wish::Scheme(name)) => vec![self.requirement([(name, &Value::Null)], base)],
             (Some(listed), _) => {
                 items(listed).map(|one| self.requirement(entries(one), base)).collect()
             }
         };
+
         let names = |choice: &Result<Requirement<'_>, String>| {
             choice.iter().flatten().map(|(name, _)| *name).collect::<Vec<_>>().join("` with `")
         };
@@ -97,7 +100,9 @@ impl<'a> Credentials<'a> {
         let Some(best) = (0..choices.len()).min_by_key(|at| rank(&choices[*at])) else {
             return Ok(Vec::new());
         };
-        // Version 0.3.0 took the first one that does not need a person.
+
+        // Warn if the selection differs from the first non-interactive scheme, which is what
+        // imports made with version 0.3.0 use.
         let is_lasting = |it: &&Result<Requirement<'_>, String>| {
             it.as_ref()
                 .is_ok_and(|all| !all.iter().any(|(_, one)| matches!(one, Scheme::PersonalToken)))
@@ -114,7 +119,7 @@ impl<'a> Credentials<'a> {
         choices.swap_remove(best)
     }
 
-    /// `wanted` has the names of schemes, each with its scopes.
+    /// Resolves a security requirement, given as `(scheme name, scopes)` pairs.
     fn requirement(
         &self,
         wanted: impl IntoIterator<Item = (&'a str, &'a Value)>,
@@ -127,6 +132,7 @@ impl<'a> Credentials<'a> {
             let scheme = scheme::read(self.document.resolve(fields)?, scopes, base);
             schemes.push((name, scheme.ok_or_else(|| refusal("cannot be imported"))?));
         }
+
         if schemes.iter().filter(|(_, scheme)| !matches!(scheme, Scheme::Key(..))).count() > 1 {
             return Err("it needs two schemes for the header `Authorization` at once".to_owned());
         }
@@ -134,7 +140,7 @@ impl<'a> Credentials<'a> {
     }
 }
 
-/// Adds a note if the control plane would not hide the value of a variable.
+/// Adds a note if a secret is sent in a field that the control plane doesn't redact.
 pub(super) fn note_visible_keys(draft: &mut Draft) {
     let mut shown = redact(&draft.spec);
     shown.http.auth = None;

@@ -1,10 +1,10 @@
-//! Chooses the operations that become monitors.
+//! Selects which operations to import as monitors.
 
 use super::Options;
 use super::document::{Operation, items};
 use crate::effects;
 
-/// The choices that match nothing, as they are typed.
+/// Returns the selection flags that match no operation, formatted as on the command line.
 pub(super) fn unused(options: &Options, all: &[Operation<'_>]) -> Vec<String> {
     let of = |flag: &str, texts: &[String], test: fn(&Operation<'_>, &str) -> bool| {
         let unused = texts.iter().filter(|text| !all.iter().any(|one| test(one, text)));
@@ -28,7 +28,8 @@ pub(super) fn is_chosen(options: &Options, operation: &Operation<'_>) -> bool {
     is_included && !exclude.iter().any(|text| matches(operation, text))
 }
 
-/// Says why a GET should not be checked, unless it was chosen by name.
+/// Returns an error if a GET operation is deprecated or appears unsafe to repeat, unless it was
+/// selected explicitly with `--operation`.
 pub(super) fn judge(options: &Options, operation: &Operation<'_>) -> Result<(), String> {
     let titles = [operation.id(), operation.fields["summary"].as_str()];
     let verb = effects::in_path(operation.path)
@@ -42,6 +43,7 @@ pub(super) fn judge(options: &Options, operation: &Operation<'_>) -> Result<(), 
         None if operation.fields["deprecated"] == true => "it is deprecated".to_owned(),
         None => return Ok(()),
     };
+
     let name = operation.id().unwrap_or(operation.path);
     let others = if chooses_all(options) { "--path / " } else { "" };
     Err(format!("{why}. To import it too, add `{others}--operation {name}`"))

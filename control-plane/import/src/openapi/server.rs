@@ -1,4 +1,4 @@
-//! Chooses the URL below which the path of an operation lies.
+//! Selects the base URL for each operation.
 
 use super::document::{Document, Operation, Version, entries, items, plain};
 use anyhow::{Result, anyhow, ensure};
@@ -7,13 +7,13 @@ use hyperverge_protocol::egress::parse_url;
 use serde_json::Value;
 use url::{Host, Url};
 
-/// A server of a document.
+/// A server declared in an OpenAPI document.
 #[derive(Debug, Clone, Default)]
 struct Server {
-    /// `None` if the URL is relative, or has a variable without a default.
+    /// The absolute URL, or `None` if the URL is relative or uses a variable with no default.
     url: Option<Url>,
     path: String,
-    /// It is on the machine of a developer.
+    /// Whether this is a local development server, such as `localhost`.
     is_local: bool,
     is_relative: bool,
 }
@@ -22,14 +22,15 @@ struct Server {
 pub(super) struct Servers {
     /// The value of `--base-url`.
     given: Option<Url>,
-    /// The URL of the document.
+    /// The URL that the document was fetched from.
     location: Option<Url>,
     shared: Server,
-    /// The servers of the document differ in what `--base-url` does not replace.
+    /// Whether the document lists several servers that differ in ways that `--base-url` doesn't
+    /// override.
     has_choice: bool,
 }
 
-/// Reads `--base-url`.
+/// Parses a base URL, which must not have a query or fragment.
 pub(super) fn base_url(text: &str) -> Result<Url, BaseUrlError> {
     let url = parse_url(text).map_err(BaseUrlError::Invalid)?;
     match url.query().or(url.fragment()) {
@@ -52,6 +53,7 @@ impl Servers {
             shared: Server::default(),
             has_choice: false,
         };
+
         let all = match document.version {
             Version::Swagger2 => vec![swagger_server(document.root, location)],
             Version::OpenApi30 | Version::OpenApi31 => listed(document.root),
@@ -64,6 +66,7 @@ impl Servers {
             }
             None => all.len() > 1,
         };
+
         ensure!(
             operations.is_empty() || operations.iter().any(|one| servers.url(one).is_some()),
             "the document names no absolute server. Add --base-url, such as https://api.example.com"
@@ -71,7 +74,7 @@ impl Servers {
         Ok(servers)
     }
 
-    /// `Err` says why the operation has no server.
+    /// Returns the base URL for an operation, or a message explaining why it has none.
     pub(super) fn of(&self, operation: &Operation<'_>) -> Result<Url, String> {
         let own = self.own_server(operation).and_then(|server| server.url);
         if let (Some(_), Some(own), Some(shared)) = (&self.given, own, &self.shared.url)
@@ -82,9 +85,12 @@ impl Servers {
         self.url(operation).ok_or_else(|| "it has no absolute server. Add --base-url".to_owned())
     }
 
-    /// Names the server that was chosen among several.
+    /// Returns a warning that identifies the selected server, if the choice was ambiguous.
     pub(super) fn warning(&self) -> Option<String> {
-        let url = self.url_of(self.shared.clone()).filter(|_| self.has_choice)?;
+        if !self.has_choice {
+            return None;
+        }
+        let url = self.url_of(self.shared.clone())?;
         Some(format!(
             "the document has several, and the monitors use {url}. --base-url with a path chooses another"
         ))
@@ -110,8 +116,11 @@ impl Servers {
         self.best(&listed(operation.fields)).or_else(|| self.best(&listed(operation.item)))
     }
 
-    /// The server at the host of `--base-url` or of the document. Else the first one that gives
-    /// what is missing, and is local only if that host is.
+    /// Picks the most suitable server.
+    ///
+    /// A server on the same origin as `--base-url` or the document is preferred. Otherwise, this
+    /// picks the first server that supplies the missing host or path, preferring local servers only
+    /// if that origin is local.
     fn best(&self, servers: &[Server]) -> Option<Server> {
         let known = self.given.as_ref().or(self.location.as_ref());
         let rank = |server: &&Server| {
@@ -146,11 +155,14 @@ fn server(fields: &Value) -> Option<Server> {
     let mut text = fields["url"].as_str()?.trim().to_owned();
     for (name, variable) in entries(&fields["variables"]) {
         if let Some(default) = variable.get("default").map(plain) {
-            // A default with braces could make the text grow with each variable.
+            // Escape braces in the default, because they could otherwise be expanded again by each
+            // later variable.
             text = text.replace(&format!("{{{name}}}"), &default.replace('{', "%7B"));
         }
     }
-    // Without a scheme, `localhost:8080/v1` and `api.example.com/v1` still begin with a host.
+
+    // Detect URLs that have a host but no scheme, such as `localhost:8080/v1` and
+    // `api.example.com/v1`.
     let first = text.split('/').next().unwrap_or_default();
     let is_host = first == "localhost"
         || first.contains([':', '{'])
@@ -164,10 +176,11 @@ fn server(fields: &Value) -> Option<Server> {
         Some(rest) => rest.find('/').map_or("", |at| &rest[at..]),
         None => text.trim_start_matches('.'),
     };
+
     let is_local = after_scheme
         .and_then(|rest| Url::parse(&format!("http://{rest}")).ok())
         .is_some_and(|url| is_local(&url));
-    let url = base_url(&text).ok().filter(|_| !text.contains('{'));
+    let url = if text.contains('{') { None } else { base_url(&text).ok() };
     Some(Server {
         url,
         path: path.trim_end_matches('/').to_owned(),

@@ -1,15 +1,16 @@
-//! Writes the value of a parameter in its `style`, or its `collectionFormat` of Swagger 2.0.
+//! Serialises parameter values according to their OpenAPI `style` or Swagger 2.0
+//! `collectionFormat`.
 
 use super::document::{Version, entries, plain};
 use serde_json::Value;
 use url::form_urlencoded::byte_serialize;
 
-/// Encodes a text for any part of a URL.
+/// Percent-encodes a string so that it is safe in any part of a URL.
 pub(super) fn encoded(text: &str) -> String {
     byte_serialize(text.as_bytes()).collect::<String>().replace('+', "%20")
 }
 
-/// The text in place of `{name}`.
+/// Serialises the value that replaces `{name}` in a path template.
 pub(super) fn path(parameter: &Value, name: &str, value: &Value) -> String {
     let is_exploded = parameter["explode"] == true;
     let parts = parts(value, is_exploded, encoded);
@@ -22,12 +23,12 @@ pub(super) fn path(parameter: &Value, name: &str, value: &Value) -> String {
     }
 }
 
-/// The value of a header or a cookie.
+/// Serialises the value of a header or cookie parameter.
 pub(super) fn header(parameter: &Value, value: &Value) -> String {
     parts(value, parameter["explode"] == true, str::to_owned).join(",")
 }
 
-/// The names and values of a query.
+/// Serialises a query parameter as percent-encoded name-value pairs.
 pub(super) fn query(
     version: Version,
     parameter: &Value,
@@ -39,6 +40,7 @@ pub(super) fn query(
         Version::Swagger2 => parameter["collectionFormat"] == "multi",
         _ => parameter["explode"].as_bool().unwrap_or(style == "form"),
     };
+
     let pair = |name: &str, value: &Value| (encoded(name), encoded(&plain(value)));
     match value {
         Value::Object(_) if style == "deepObject" => {

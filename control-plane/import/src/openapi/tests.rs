@@ -1,4 +1,4 @@
-//! Whole documents, and the monitors and reports that they give.
+//! Tests that import complete OpenAPI documents and check the resulting monitors and reports.
 
 use super::*;
 use crate::resource;
@@ -13,7 +13,7 @@ fn options(base_url: Option<&str>, values: &[&str]) -> Options {
     }
 }
 
-/// Imports an OpenAPI 3.0 document with the title `a`, a server, and these further fields.
+/// Imports a minimal OpenAPI 3.0 document, titled `a` and with one server, with `fields` appended.
 fn import(fields: &str, values: &[&str]) -> Imported {
     let head = "openapi: 3.0.3\ninfo: { title: a }\nservers: [{ url: 'https://a.example' }]";
     convert(&yaml(&format!("{head}{fields}")), None, &options(None, values)).expect("imported")

@@ -1,6 +1,7 @@
-//! Translates a schema, and all that it refers to, to JSON Schema 2020-12.
+//! Translates an OpenAPI schema and everything that it references to JSON Schema 2020-12.
 //!
-//! Each referenced schema goes into `$defs` once, so recursion needs no special case.
+//! Each referenced schema is added to `$defs` exactly once, so recursive schemas need no special
+//! handling.
 
 use super::dialect::Dialect;
 use super::document::{Document, Version, entries, items};
@@ -11,32 +12,35 @@ use hyperverge_protocol::schema::CHECK_FORMATS;
 use serde_json::{Map, Value, json};
 use std::collections::{BTreeMap, BTreeSet};
 
-/// The most nested schemas. Each takes up to four levels of a file, and `apply` reads 128.
+/// Maximum schema nesting depth. Each schema adds up to four levels to the output file, and `apply`
+/// accepts at most 128.
 const DEPTH: usize = 28;
 
-/// What a translation has lost. A choice between the rest may then have several answers.
+/// The kinds of constraint dropped during translation. Dropping constraints can make previously
+/// exclusive `oneOf` branches overlap.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
 pub(super) enum Loss {
     None,
-    /// Avoids `oneOf`.
+    /// Only formats were dropped, so `oneOf` must be relaxed to `anyOf`.
     Formats,
-    /// Also avoids `not` and `if`, where a dropped rule could refuse a good answer.
+    /// Other constraints were dropped. In addition to relaxing `oneOf`, `not` and `if` must be
+    /// removed, because they could now reject a valid response.
     Rules,
 }
 
 pub(super) struct Translation<'a, 'p> {
     document: Document<'a>,
     dialect: &'p mut Dialect,
-    /// The loss of an earlier try.
+    /// The loss found by a previous pass over the same schema.
     expected: Loss,
     has_formats: bool,
     dropped_formats: usize,
-    /// The name in `$defs` of each reference.
+    /// Maps each `$ref` to its name in `$defs`.
     names: BTreeMap<&'a str, String>,
     taken: UniqueNames,
-    /// Referenced schemas that are not translated yet.
+    /// Referenced schemas that have not been translated yet.
     pending: Vec<(String, &'a Value)>,
-    /// At most the size of the result so far. It stops the work on a schema that is too large.
+    /// A lower bound on the output size so far, used to abort early on oversized schemas.
     bytes: usize,
     left_out: BTreeSet<String>,
 }
@@ -58,7 +62,8 @@ impl<'a, 'p> Translation<'a, 'p> {
         }
     }
 
-    /// Returns the schema, its loss, and the rules that it lacks. `Err` is the limit that it exceeds.
+    /// Returns the translated schema, its loss level and a description of each dropped constraint.
+    /// Fails if the schema exceeds the size or depth limit.
     pub(super) fn run(mut self, source: &'a Value) -> Result<(Value, Loss, Vec<String>), String> {
         let mut schema = self.schema(source, &BTreeSet::new(), 0)?;
         while let Some((name, source)) = self.pending.pop() {
@@ -67,6 +72,7 @@ impl<'a, 'p> Translation<'a, 'p> {
         if self.has_formats {
             schema[CHECK_FORMATS] = true.into();
         }
+
         let loss = match (self.left_out.len(), self.dropped_formats) {
             (0, 0) => Loss::None,
             (0, _) => Loss::Formats,
@@ -75,7 +81,8 @@ impl<'a, 'p> Translation<'a, 'p> {
         Ok((schema, loss, self.left_out.into_iter().collect()))
     }
 
-    /// `inherited` has the write-only properties of the schemas around it for the same value.
+    /// Translates one schema. `inherited` holds the write-only properties of enclosing schemas that
+    /// describe the same value.
     fn schema(
         &mut self,
         source: &'a Value,
@@ -89,10 +96,11 @@ impl<'a, 'p> Translation<'a, 'p> {
         if depth > DEPTH {
             return Err(format!("must have at most {DEPTH} nested schemas"));
         }
+
         let Value::Object(fields) = source else { return Ok(Value::Bool(source != false)) };
         let mut rules = Map::new();
         let reference = source["$ref"].as_str();
-        // Before OpenAPI 3.1, the siblings of a reference mean nothing.
+        // Before OpenAPI 3.1, keywords alongside a `$ref` are ignored.
         if reference.is_none() || self.document.version == Version::OpenApi31 {
             let write_only = &composition::write_only(self.document, source) | inherited;
             rules = keyword::rules(fields, &write_only);
@@ -108,11 +116,12 @@ impl<'a, 'p> Translation<'a, 'p> {
             self.add_format(source, &mut rules);
             self.add_patterns(source, &mut rules);
         }
+
         rules.extend(reference.and_then(|one| self.refer(one)).map(|one| ("$ref".into(), one)));
         Ok(if keyword::is_nullable(source) { keyword::or_null(rules) } else { rules.into() })
     }
 
-    /// Translates a keyword that holds other schemas.
+    /// Translates a keyword whose value contains subschemas.
     fn nested(
         &mut self,
         parent: &'a Value,
@@ -122,7 +131,8 @@ impl<'a, 'p> Translation<'a, 'p> {
         depth: usize,
     ) -> Result<Option<(String, Value)>, String> {
         let none = BTreeSet::new();
-        // A discriminator chooses the branch, so several may match.
+        // With a discriminator, the branch is selected explicitly, so a value may be valid against
+        // several branches.
         let may_overlap = self.expected > Loss::None || parent.get("discriminator").is_some();
         let keyword = match keyword {
             "oneOf" if may_overlap && parent.get("anyOf").is_some() => return Ok(None),
@@ -135,6 +145,7 @@ impl<'a, 'p> Translation<'a, 'p> {
             "items" if value.is_array() => "prefixItems",
             other => other,
         };
+
         let translated = match keyword {
             "anyOf" | "oneOf" if composition::is_circular(self.document, parent, value) => {
                 self.left_out.insert("a choice between schemas that extend their parent".into());
@@ -183,16 +194,19 @@ impl<'a, 'p> Translation<'a, 'p> {
         }
     }
 
-    /// Keeps the patterns that an agent can compile.
+    /// Copies `pattern` and `patternProperties`, keeping only the regexes that an agent can
+    /// compile.
     fn add_patterns(&mut self, source: &Value, rules: &mut Map<String, Value>) {
         if let Some(pattern) = source["pattern"].as_str().filter(|one| self.compiles(one)) {
             rules.insert("pattern".to_owned(), json!(pattern));
         }
+
         let Some(Value::Object(mut schemas)) = rules.remove("patternProperties") else { return };
         let count = schemas.len();
         schemas.retain(|pattern, _| self.compiles(pattern));
         if schemas.len() < count {
-            // The properties of a dropped pattern would count as additional.
+            // Drop `additionalProperties` too, because it would now apply to properties that
+            // matched a dropped pattern.
             rules.remove("additionalProperties");
         }
         if !schemas.is_empty() {
@@ -209,7 +223,8 @@ impl<'a, 'p> Translation<'a, 'p> {
         compiles
     }
 
-    /// Returns the reference into `$defs`, or `None` if its target is unknown.
+    /// Rewrites a `$ref` to point into `$defs`, queueing its target for translation. Returns `None`
+    /// if the target can't be found.
     fn refer(&mut self, reference: &'a str) -> Option<Value> {
         if !self.names.contains_key(reference) {
             let target = self.document.target(reference);
@@ -219,13 +234,15 @@ impl<'a, 'p> Translation<'a, 'p> {
             self.pending.push((name.clone(), target));
             self.names.insert(reference, name);
         }
+
         let pointer = format!("#/$defs/{}", self.names.get(reference)?);
         self.bytes += pointer.len();
         Some(pointer.into())
     }
 }
 
-/// The last part of a reference, in characters that a pointer need not escape.
+/// Derives a `$defs` name from a reference's last segment, replacing characters that would need
+/// escaping in a JSON pointer.
 fn definition_name(reference: &str) -> String {
     let last = reference.rsplit('/').next().unwrap_or(reference);
     let last = last.replace("~1", "_").replace("%20", "_");

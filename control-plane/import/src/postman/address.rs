@@ -1,4 +1,4 @@
-//! The URL of a request.
+//! Builds the URL of a Postman request.
 
 use super::collection::{enabled, text};
 use super::variables::Variables;
@@ -8,7 +8,8 @@ use crate::values;
 use hyperverge_protocol::placeholders::in_url;
 use serde_json::Value;
 
-/// A collection that is made from OpenAPI has values such as `<integer>`.
+/// Returns `true` for type placeholders such as `<integer>`, which appear in collections generated
+/// from OpenAPI.
 fn is_stand_in(value: &str) -> bool {
     value
         .strip_prefix('<')
@@ -27,7 +28,9 @@ pub(super) fn of(
         }
         whole => text(whole),
     };
-    // Postman sends what the parts say. `raw` is only what its editor shows.
+
+    // Prefer the structured fields, because Postman builds the request from them and only uses
+    // `raw` for display.
     let has_parts = !url["host"].is_null();
     let written = if has_parts {
         let marked = |before: &str, part: String, after: &str| {
@@ -46,12 +49,14 @@ pub(super) fn of(
     } else {
         text(url.get("raw").unwrap_or(if url.is_object() { &Value::Null } else { url }))
     };
+
     let filled = variables.fill(written.trim(), draft)?;
     if filled.is_empty() {
         return Err("it has no URL".to_owned());
     }
     let filled = filled.split('#').next().unwrap_or_default();
     let (path, query) = filled.split_once('?').unwrap_or((filled, ""));
+
     let is_link = path.starts_with("{{");
     let mut address =
         if path.contains("://") || is_link { String::new() } else { "http://".to_owned() };
@@ -62,6 +67,7 @@ pub(super) fn of(
             None => address.push_str(&part.replace(' ', "%20")),
         }
     }
+
     let mut pairs = Vec::from_iter((!query.is_empty()).then(|| escaped(query, "")));
     for pair in enabled(&url["query"]).filter(|pair| has_parts && !text(&pair["key"]).is_empty()) {
         let name = variables.fill(&text(&pair["key"]), draft)?;
@@ -80,10 +86,11 @@ pub(super) fn of(
         let equals = if pair["value"].is_null() { "" } else { "=" };
         pairs.push(format!("{}{equals}{}", escaped(&name, "&="), escaped(&value, "&")));
     }
+
     Ok(if pairs.is_empty() { address } else { format!("{address}?{}", pairs.join("&")) })
 }
 
-/// The text for a part of the path such as `:id`.
+/// Resolves a path variable segment such as `:id`.
 fn path_variable(
     url: &Value,
     part: &str,
@@ -105,7 +112,8 @@ fn path_variable(
     Ok(escaped(&value, "?") + ending)
 }
 
-/// Encodes what a URL cannot have, and the `marks`. Text that is encoded already stays.
+/// Percent-encodes characters that are invalid in a URL or listed in `reserved`. Existing escapes
+/// are left unchanged.
 fn escaped(text: &str, marks: &str) -> String {
     let is_plain = |c: char| c.is_ascii_graphic() && !"\"#<>".contains(c) && !marks.contains(c);
     text.chars().map(|c| if is_plain(c) { c.into() } else { in_url(&c.to_string()) }).collect()

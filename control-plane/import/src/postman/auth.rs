@@ -1,4 +1,4 @@
-//! The authentication of a request.
+//! Converts a Postman request's authentication settings.
 
 use super::collection::text;
 use super::variables::Variables;
@@ -11,7 +11,7 @@ use serde_json::Value;
 const FIXED_TOKEN: &str =
     "the sign-in of a person: the monitor sends a fixed token, which you must renew";
 
-/// Sets the credentials of `step`, which has its URL and its headers.
+/// Adds credentials to `step`, whose URL and headers must already be set.
 pub(super) fn add(
     auth: &Value,
     step: &mut FlowStep,
@@ -19,13 +19,14 @@ pub(super) fn add(
     draft: &mut Draft,
 ) -> Result<(), String> {
     let kind = auth["type"].as_str().unwrap_or("noauth");
-    // Version 2.1 has a list of keys and values, and 2.0 an object.
+    // Version 2.1 stores auth settings as a list of key-value pairs, while 2.0 uses an object.
     let written = |key: &str| {
         let listed = items(&auth[kind]).iter().find(|one| one["key"] == key);
         text(listed.map_or(&auth[kind][key], |one| &one["value"]))
     };
     let is_client = written("grant_type") == "client_credentials";
     draft.notes.extend((kind == "oauth2" && !is_client).then_some(FIXED_TOKEN));
+
     let mut field = |key: &str| variables.fill_as(&written(key), true, draft);
     let optional = |text: String| Some(text).filter(|it| !it.is_empty());
     let or = |text: String, default: &str| optional(text).unwrap_or_else(|| default.to_owned());
@@ -74,7 +75,8 @@ pub(super) fn add(
         }
         other => return Err(format!("a check cannot use the authentication `{other}`")),
     };
-    // Postman sends no header for an empty token.
+
+    // Omit the header if the bearer token is empty, as Postman does.
     if auth != Auth::Bearer(String::new()) {
         step.headers.retain(|name, _| !name.eq_ignore_ascii_case("authorization"));
         step.auth = Some(auth);

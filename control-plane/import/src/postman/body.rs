@@ -1,4 +1,4 @@
-//! The body of a request.
+//! Converts a Postman request's body.
 
 use super::collection::{enabled, text};
 use super::variables::Variables;
@@ -24,7 +24,8 @@ pub(super) fn of(
 ) -> Result<Option<Body>, String> {
     let mut fill = |value: &Value| variables.fill(&text(value), draft);
     let mut graphql = None;
-    let (text, content_type) = match body["mode"].as_str().filter(|_| body["disabled"] != true) {
+    let mode = if body["disabled"] == true { None } else { body["mode"].as_str() };
+    let (content, mime_type) = match mode {
         Some("raw") => (fill(&body["raw"])?, raw_type(body).to_owned()),
         Some("urlencoded") => {
             let mut pairs = Vec::new();
@@ -65,7 +66,7 @@ pub(super) fn of(
         Some("file") => return Err(FROM_FILE.to_owned()),
         _ => return Ok(None),
     };
-    Ok((!text.is_empty()).then_some(Body { text, content_type, graphql }))
+    Ok((!content.is_empty()).then_some(Body { text: content, content_type: mime_type, graphql }))
 }
 
 fn raw_type(body: &Value) -> &'static str {
@@ -78,7 +79,8 @@ fn raw_type(body: &Value) -> &'static str {
     }
 }
 
-/// Encodes a text for a form. The agent encodes the values of its placeholders.
+/// Form-encodes a string. Placeholders are left intact, because the agent encodes their values at
+/// run time.
 fn in_form(text: &str) -> String {
     let piece = |(text, name): (&str, Option<&str>)| {
         byte_serialize(text.as_bytes()).collect::<String>()

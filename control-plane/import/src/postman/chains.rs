@@ -1,4 +1,5 @@
-//! Makes a monitor of each request, and a flow of the requests that pass values on.
+//! Groups Postman requests into monitors. Requests that pass values to each other become one flow,
+//! and the rest become individual monitors.
 
 use super::request::Request;
 use crate::draft::Draft;
@@ -11,10 +12,10 @@ use hyperverge_protocol::monitor::{Kind, Method};
 use hyperverge_protocol::probes::flow::STEPS;
 use std::collections::{BTreeMap, BTreeSet};
 
-/// The timeout of a flow. Postman has none.
+/// Timeout for imported flows, since Postman doesn't define one.
 const FLOW_TIMEOUT: Span = Span::from_secs(30);
 
-/// Each monitor, with the request that names it.
+/// Builds the monitors, each paired with the request that it is named after.
 pub(super) fn monitors(
     requests: &[Request],
     all_methods: bool,
@@ -26,6 +27,7 @@ pub(super) fn monitors(
             _ if members.len() > STEPS => Err(format!("it needs values of more than {} other requests", STEPS - 1)),
             _ => Ok(flow(requests, &chain)),
         };
+
         if let Ok(draft) = &mut draft {
             for Request { draft: own, .. } in &members {
                 draft.secrets.extend(own.secrets.clone());
@@ -42,7 +44,8 @@ pub(super) fn monitors(
     })
 }
 
-/// The positions of the requests that belong together, by that of the one that names them.
+/// Groups the indices of requests that depend on each other, keyed by the index of the request that
+/// the group is named after.
 fn chains(requests: &[Request]) -> BTreeMap<usize, BTreeSet<usize>> {
     let mut leaders: Vec<usize> = (0..requests.len()).collect();
     let leader = |leaders: &mut [usize], mut at: usize| {
@@ -58,11 +61,14 @@ fn chains(requests: &[Request]) -> BTreeMap<usize, BTreeSet<usize>> {
             leaders[one.max(other)] = one.min(other);
         }
     }
+
     let mut chains = BTreeMap::<usize, BTreeSet<usize>>::new();
     for at in 0..requests.len() {
         chains.entry(leader(&mut leaders, at)).or_default().insert(at);
     }
-    // A chain that is too long for one flow gives a flow for each of its last requests.
+
+    // Split any chain that is too long for one flow into a flow for each request that nothing else
+    // depends on.
     let long: Vec<usize> = chains
         .extract_if(.., |_, chain| chain.len() > STEPS)
         .flat_map(|(_, chain)| chain)
@@ -77,18 +83,22 @@ fn chains(requests: &[Request]) -> BTreeMap<usize, BTreeSet<usize>> {
     chains
 }
 
-/// A request and all that it needs, as far as a flow could hold them.
+/// Returns a request and its transitive dependencies, stopping once they exceed a flow's step
+/// limit.
 fn with_sources(requests: &[Request], last: usize) -> BTreeSet<usize> {
-    let (mut chain, mut open) = (BTreeSet::new(), vec![last]);
-    while let Some(at) = open.pop().filter(|_| chain.len() <= STEPS) {
-        if chain.insert(at) {
-            open.extend(requests[at].uses.iter().map(|(source, _)| source));
+    let mut chain = BTreeSet::new();
+    let mut stack = vec![last];
+    while chain.len() <= STEPS
+        && let Some(index) = stack.pop()
+    {
+        if chain.insert(index) {
+            stack.extend(requests[index].uses.iter().map(|(source, _)| source));
         }
     }
     chain
 }
 
-/// What a request does besides reading.
+/// Describes a request's likely side effect, or returns `None` if it appears to be read-only.
 fn change(Request { step, .. }: &Request) -> Option<String> {
     if !matches!(step.method, Method::Get | Method::Head) {
         return Some(format!("send a {}", step.method.as_str()));
@@ -101,7 +111,7 @@ fn single(Request { step, draft: own, .. }: &Request) -> Draft {
     let mut draft = Draft::of(own.spec.clone());
     let (spec, step) = (&mut draft.spec, step.clone());
     spec.http.placeholders = step.placeholders().next().is_some();
-    spec.http.body = step.body.filter(|_| spec.http.graphql.is_none());
+    spec.http.body = if spec.http.graphql.is_none() { step.body } else { None };
     (spec.http.method, spec.http.headers, spec.http.auth) = (step.method, step.headers, step.auth);
     (spec.target, spec.expect.status, spec.assert) =
         (step.url.unwrap_or_default(), step.status, step.assert);
@@ -116,12 +126,14 @@ fn flow(requests: &[Request], chain: &BTreeSet<usize>) -> Draft {
     let origin = origin.split('?').next().unwrap_or_default().trim_end_matches('/');
     let (mut draft, mut names) = (Draft::new(Kind::Flow, origin), UniqueNames::default());
     draft.spec.timeout = Some(FLOW_TIMEOUT);
+
     for &at in chain {
         let Request { step, draft: own, uses, .. } = &requests[at];
         let mut step = step.clone();
         let name = step.name.replace(char::is_control, " ");
         step.name = names.add(&name[..name.floor_char_boundary(NAME_BYTES - 3)], ' ');
         step.take.retain(|name, _| used.contains(&(at, name.clone())));
+
         let path = step
             .url
             .as_deref()
@@ -130,6 +142,7 @@ fn flow(requests: &[Request], chain: &BTreeSet<usize>) -> Draft {
         if let Some(path) = path.map(str::to_owned) {
             (step.path, step.url) = (path, None);
         }
+
         step.cleanup =
             step.method == Method::Delete && !uses.is_empty() && chain.last() == Some(&at);
         step.warn.schema.clone_from(&own.spec.expect.schema);

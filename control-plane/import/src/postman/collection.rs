@@ -1,4 +1,4 @@
-//! Lists the requests of a collection, in the order in which they run.
+//! Flattens a Postman collection into a list of requests, in execution order.
 
 use crate::documents::items;
 use crate::values::plain;
@@ -6,28 +6,28 @@ use anyhow::{Result, ensure};
 use serde_json::Value;
 use std::rc::Rc;
 
-/// The most requests of a collection.
+/// Maximum number of requests in a collection.
 const REQUESTS: usize = 50_000;
 
-/// A request, with what its folders give it.
+/// A request, together with the settings that it inherits from its folders.
 #[derive(Clone)]
 pub(super) struct Entry<'a> {
     pub(super) name: String,
-    /// Its folders and its name, such as `Orders / List`.
+    /// The request's folder path and name, such as `Orders / List`.
     pub(super) title: String,
-    /// An object, or only a URL.
+    /// The request definition, which is either an object or a URL string.
     pub(super) request: &'a Value,
     pub(super) auth: &'a Value,
-    /// Those of the collection come first.
+    /// The scripts that apply to the request, starting with collection-level scripts.
     pub(super) scripts: Vec<Rc<Script>>,
     pub(super) follows_redirects: bool,
     pub(super) verifies: bool,
 }
 
 pub(super) struct Script {
-    /// The title of its folder or request.
+    /// The title of the folder or request that defines the script.
     pub(super) owner: String,
-    /// Otherwise it runs before the request.
+    /// `true` for a test script, or `false` for a pre-request script.
     pub(super) is_test: bool,
     pub(super) source: String,
 }
@@ -43,6 +43,7 @@ pub(super) fn entries<'a>(root: &'a Value, exclude: &[String]) -> Result<Vec<Ent
         follows_redirects: true,
         verifies: true,
     };
+
     let (mut open, mut entries) =
         (vec![(root, Rc::new(top.with(root, "the collection")), true)], Vec::new());
     while let Some((item, parent, is_root)) = open.pop() {
@@ -64,6 +65,7 @@ pub(super) fn entries<'a>(root: &'a Value, exclude: &[String]) -> Result<Vec<Ent
             let owner = entry.title.clone();
             entry = entry.with(item, &owner);
         }
+
         match item.get("request") {
             Some(request) => entries.push(Entry { request, ..entry }),
             None => {
@@ -79,13 +81,15 @@ pub(super) fn entries<'a>(root: &'a Value, exclude: &[String]) -> Result<Vec<Ent
 }
 
 impl<'a> Entry<'a> {
-    /// Adds the authentication, the scripts and the settings of a folder or a request.
+    /// Applies a folder's or request's own authentication, scripts and settings on top of the
+    /// inherited values.
     fn with(mut self, item: &'a Value, owner: &str) -> Self {
         let own = [&item["request"]["auth"], &item["auth"]].into_iter();
         self.auth = own
             .into_iter()
             .find(|it| it.is_object() && it["type"] != "inherit")
             .unwrap_or(self.auth);
+
         for event in enabled(&item["event"]) {
             let source = match &event["script"]["exec"] {
                 Value::Array(lines) => lines.iter().map(text).collect::<Vec<_>>().join("\n"),
@@ -94,6 +98,7 @@ impl<'a> Entry<'a> {
             let is_test = event["listen"] == "test";
             self.scripts.push(Rc::new(Script { owner: owner.to_owned(), is_test, source }));
         }
+
         let settings = &item["protocolProfileBehavior"];
         self.follows_redirects =
             settings["followRedirects"].as_bool().unwrap_or(self.follows_redirects);
@@ -102,12 +107,12 @@ impl<'a> Entry<'a> {
     }
 }
 
-/// The items of a list that are not switched off.
+/// Iterates over the items of a list, skipping disabled items.
 pub(super) fn enabled(list: &Value) -> impl Iterator<Item = &Value> {
     items(list).iter().filter(|item| item["disabled"] != true && item["enabled"] != false)
 }
 
-/// Any value as text. Null is empty.
+/// Converts a JSON value to a string, mapping null to the empty string.
 pub(super) fn text(value: &Value) -> String {
     if value.is_null() { String::new() } else { plain(value) }
 }

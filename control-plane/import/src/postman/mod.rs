@@ -1,11 +1,11 @@
-//! Converts a Postman collection of version 2.0 or 2.1. Its scripts are read, and never run.
+//! Imports a Postman v2.0 or v2.1 collection. Scripts are analysed statically and never executed.
 //!
-//! | step | module |
+//! | Step | Modules |
 //! |---|---|
-//! | list the requests, each with what its folders give it | `collection` |
-//! | convert one, with the variables that are known by then | `request`, `address`, `body`, `auth`, `variables` |
-//! | read its tests, and what they set | `script` |
-//! | make a monitor of it, or a flow of those that pass values on | `chains` |
+//! | List the requests, with settings inherited from their folders | `collection` |
+//! | Convert each request, using the variables known at that point | `request`, `address`, `body`, `auth`, `variables` |
+//! | Extract assertions and variable assignments from scripts | `script` |
+//! | Create a monitor per request, or a flow for requests that share values | `chains` |
 
 mod address;
 mod auth;
@@ -28,29 +28,33 @@ use std::collections::BTreeSet;
 use std::path::PathBuf;
 use variables::Variables;
 
-/// The choices of `import postman`. An import into a folder keeps them for the next one.
+/// Options for `import postman`. When importing into a directory, they are saved for the next
+/// import.
 #[derive(Debug, Default, Clone, Serialize, Deserialize, clap::Args)]
 #[serde(default, deny_unknown_fields)]
 pub struct Options {
-    /// An exported environment, or the globals. If it repeats, the last one wins.
+    /// An exported Postman environment or globals file. Can be repeated, and later files take
+    /// precedence.
     #[arg(short, long = "environment", value_name = "FILE")]
     pub environments: Vec<PathBuf>,
-    /// The value of a variable, such as `baseUrl=https://api.example.com`. Can be repeated.
+    /// Set a variable, such as `baseUrl=https://api.example.com`. Can be repeated.
     #[arg(long = "value", value_name = "NAME=VALUE", value_parser = values::pair)]
     #[serde(with = "values")]
     pub values: Vec<(String, String)>,
-    /// The beginning of each monitor's name. The default is the name of the collection.
+    /// Prefix for monitor names. Defaults to the collection name.
     #[arg(long, value_name = "NAME")]
     pub prefix: Option<String>,
-    /// Leave out the folder or the request with this name. Can be repeated.
+    /// Skip the folder or request with this name. Can be repeated.
     #[arg(long, value_name = "NAME")]
     pub exclude: Vec<String>,
-    /// Do not pause requests that may change something, such as a POST. Each check repeats them.
+    /// Enable monitors for requests that may have side effects, such as POST requests, instead of
+    /// pausing them. Every check repeats the request.
     #[arg(long)]
     pub all_methods: bool,
 }
 
-/// Postman's API wraps a collection, and an environment, in a field.
+/// Removes the wrapper object that the Postman API puts around collections and environments, if
+/// present.
 fn unwrapped<'a>(root: &'a Value, field: &str) -> &'a Value {
     root.get(field).filter(|inner| inner.is_object()).unwrap_or(root)
 }
@@ -63,7 +67,8 @@ pub fn is_environment(root: &Value) -> bool {
     unwrapped(root, "environment")["values"].is_array()
 }
 
-/// `environments` has the content of the files that `options` names.
+/// Converts a Postman collection to monitors. `environments` holds the parsed contents of the files
+/// in `options.environments`.
 pub fn convert(root: &Value, environments: &[Value], options: &Options) -> Result<Imported> {
     add(root, environments, options, Imported::default())
 }
@@ -84,6 +89,7 @@ pub(crate) fn add(
         root["item"].is_array(),
         "it is no Postman collection of version 2.1; export it as that"
     );
+
     let environments = environments.iter().map(|one| &unwrapped(one, "environment")["values"]);
     let mut variables = Variables::new(
         &prefix,
@@ -95,6 +101,7 @@ pub(crate) fn add(
         .iter()
         .map(|it| (format!("{prefix}-{}", slug(&it.name)), it.title.as_str()))
         .collect();
+
     let (mut requests, mut reported) = (Vec::new(), BTreeSet::new());
     for (entry, name) in entries.iter().zip(distinct(&names)) {
         let mut lost = Vec::new();
@@ -102,11 +109,12 @@ pub(crate) fn add(
             Ok(request) => requests.push(request),
             Err(why) => imported.leave_out(&entry.title, why),
         }
-        // The script of a folder belongs to all its requests.
+        // A folder's script runs for each of its requests, so only report each omission once.
         for (whose, what) in lost.into_iter().filter(|line| reported.insert(line.clone())) {
             imported.leave_out(&whose, what);
         }
     }
+
     for (main, draft) in chains::monitors(&requests, options.all_methods) {
         let draft = draft.map(|mut draft| {
             draft.spec.labels.insert("api".to_owned(), prefix.clone());

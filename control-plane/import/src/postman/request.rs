@@ -1,4 +1,4 @@
-//! Converts one request, with its scripts.
+//! Converts a single Postman request and its scripts.
 
 use super::collection::{Entry, enabled, text};
 use super::script::{self, Effects};
@@ -11,22 +11,25 @@ use hyperverge_protocol::probes::flow::FlowStep;
 use serde_json::json;
 use std::collections::BTreeSet;
 
-/// The agent sets these headers itself.
+/// Headers that are skipped because the agent sets them automatically.
 const OWN_HEADERS: [&str; 3] = ["connection", "content-length", "transfer-encoding"];
 
 pub(super) struct Request {
-    /// The name of its monitor.
+    /// The name to use for the request's monitor.
     pub(super) name: String,
     pub(super) title: String,
-    /// It always has a `url`.
+    /// The request as a flow step. Its `url` is always set.
     pub(super) step: FlowStep,
-    /// Its variables, its report, and what only a whole monitor can have.
+    /// The request's variables and omissions, and the monitor-level settings that a step can't
+    /// hold.
     pub(super) draft: Draft,
-    /// The values that it uses: the position of the request that takes each, and its name.
+    /// The values that this request needs from earlier requests, as
+    /// `(request index, variable name)` pairs.
     pub(super) uses: BTreeSet<(usize, String)>,
 }
 
-/// `lost` gets the lines of scripts that are not converted, each with its owner.
+/// Converts a request. Unsupported script statements are appended to `script_omissions` as
+/// `(script owner, description)` pairs.
 pub(super) fn convert(
     entry: &Entry<'_>,
     (position, name): (usize, String),
@@ -38,6 +41,7 @@ pub(super) fn convert(
     for script in entry.scripts.iter().filter(|script| !script.is_test) {
         script::read(script, variables, &mut Effects::default(), lost);
     }
+
     let step = step(entry, variables, &mut draft);
     let mut effects = Effects::default();
     for script in entry.scripts.iter().filter(|script| script.is_test) {
@@ -47,6 +51,7 @@ pub(super) fn convert(
         variables
             .set(name, if step.is_ok() { Variable::Taken(position) } else { Variable::Unknown });
     }
+
     let mut step = step?;
     step.take =
         effects.taken.iter().map(|(name, source)| (taken_name(name), source.clone())).collect();
@@ -58,6 +63,7 @@ pub(super) fn convert(
     if !entry.follows_redirects {
         draft.spec.http.redirects = 0;
     }
+
     Ok(Request {
         name,
         title: entry.title.clone(),
@@ -81,6 +87,7 @@ fn step(
         variables,
         draft,
     )?);
+
     for header in enabled(&request["header"]) {
         let name = variables.fill(text(&header["key"]).trim(), draft)?;
         if name.is_empty() || OWN_HEADERS.contains(&name.to_lowercase().as_str()) {
@@ -97,20 +104,22 @@ fn step(
         }
     }
     auth::add(entry.auth, &mut step, variables, draft)?;
+
     if matches!(step.method, Method::Get | Method::Head) {
         if !text(&request["body"]["raw"]).is_empty() {
             draft.leave_out(format!("its body, because a {method} request has none"));
         }
     } else if let Some(body) = body::of(&request["body"], variables, draft)? {
         let is_type = |name: &String| name.eq_ignore_ascii_case("content-type");
-        // The boundary of a form belongs to its type.
+        // For multipart bodies, replace any existing `Content-Type`, because it must include our
+        // boundary.
         step.headers
             .retain(|name, _| !is_type(name) || !body.content_type.starts_with("multipart/"));
         if !step.headers.keys().any(is_type) {
             step.headers.insert("Content-Type".to_owned(), body.content_type);
         }
         step.body = Some(body.text);
-        draft.spec.http.graphql = body.graphql.filter(|_| step.method == Method::Post);
+        draft.spec.http.graphql = if step.method == Method::Post { body.graphql } else { None };
     }
     Ok(step)
 }

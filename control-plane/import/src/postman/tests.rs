@@ -1,4 +1,4 @@
-//! Whole collections, and the monitors and reports that they give.
+//! Tests that convert entire Postman collections and check the resulting monitors and reports.
 
 use super::*;
 use crate::tests::{assert_gives, yaml};
@@ -12,7 +12,8 @@ fn import(items: &str, options: &Options) -> Imported {
     convert(&yaml(&format!("{head}{items}")), &[environment], options).expect("imported")
 }
 
-/// The statuses, assertions and lost lines of a test script.
+/// Converts a test script, and returns the expected status codes, the assertions and the skipped
+/// lines.
 fn tested(script: &str) -> (Value, Vec<String>, Vec<String>) {
     let event = json!([{ "listen": "test", "script": { "exec": script } }]);
     let root = json!({ "item": [{ "name": "a", "request": "https://a.example", "event": event }] });

@@ -1,4 +1,4 @@
-//! The variables of a collection while its requests run, and `{{name}}` in their texts.
+//! Tracks a collection's variables from one request to the next, and expands `{{name}}` references.
 
 use super::collection::{enabled, text};
 use crate::draft::Draft;
@@ -9,35 +9,38 @@ use hyperverge_protocol::redaction::fields::names::is_secret;
 use serde_json::Value;
 use std::collections::{BTreeMap, BTreeSet};
 
-/// How many variables may lead from one to the next.
+/// Maximum depth of nested variable references.
 const DEPTH: usize = 8;
-/// Postman's dynamic variables that a check has too.
+/// Maps Postman's dynamic variables to the equivalent built-in placeholders.
 const DYNAMIC: [(&str, &str); 4] =
     [("$guid", "uuid"), ("$randomUUID", "uuid"), ("$timestamp", "unix"), ("$isoTimestamp", "now")];
 const PLAIN_SECRET: &str = "the protection of a secret that the files have as text: replace it with --value 'NAME=${VARIABLE}'";
 
 #[derive(Debug, Clone)]
 pub(super) enum Variable {
-    /// It keeps its type for tests.
+    /// A value known at import time. The JSON type is preserved for use in test scripts.
     Known(Value),
-    /// The environment marks it as secret, so its value stays out of the files.
+    /// Marked as secret in the Postman environment, so the value is never written to the output
+    /// files.
     Secret,
-    /// The request at this position takes it from its answer.
+    /// Extracted from the response to the request at this index.
     Taken(usize),
-    /// A script that is not converted may set it.
+    /// May be set by a script that couldn't be converted.
     Unknown,
 }
 
 pub(super) struct Variables<'a> {
     prefix: &'a str,
     known: BTreeMap<String, Variable>,
-    /// The values of `--value`, each with whether it was used. Nothing replaces them.
+    /// Values passed with `--value`, and whether each has been used. These take precedence over all
+    /// other definitions.
     given: BTreeMap<&'a str, (&'a str, bool)>,
-    /// The taken values that the present request uses: the position of their request, and their name.
+    /// The extracted values that the current request uses, as pairs of source request index and
+    /// variable name.
     pub(super) used: BTreeSet<(usize, String)>,
 }
 
-/// The name of a variable in a flow.
+/// Converts a Postman variable name into a valid flow variable name.
 pub(super) fn taken_name(variable: &str) -> String {
     let plain = |c: char| if c.is_ascii_alphanumeric() { c } else { '_' };
     let name: String = variable.chars().map(plain).take(NAME_BYTES - 1).collect();
@@ -45,7 +48,7 @@ pub(super) fn taken_name(variable: &str) -> String {
 }
 
 impl<'a> Variables<'a> {
-    /// A later one of the `lists` wins.
+    /// Collects the variables in `lists`. Later lists override earlier ones.
     pub(super) fn new(
         prefix: &'a str,
         lists: impl Iterator<Item = &'a Value>,
@@ -60,6 +63,7 @@ impl<'a> Variables<'a> {
             };
             known.insert(text(one.get("key").unwrap_or(&one["id"])), variable);
         }
+
         let given =
             given.iter().map(|(name, value)| (name.as_str(), (value.as_str(), false))).collect();
         Self { prefix, known, given, used: BTreeSet::new() }
@@ -80,7 +84,7 @@ impl<'a> Variables<'a> {
         variable
     }
 
-    /// The value of `--value` for `name`.
+    /// Returns the `--value` override for `name`, and marks it as used.
     pub(super) fn given(&mut self, name: &str) -> Option<String> {
         let (value, is_used) = self.given.get_mut(name)?;
         *is_used = true;
@@ -91,12 +95,13 @@ impl<'a> Variables<'a> {
         self.given.iter().filter(|(_, (_, is_used))| !is_used).map(|(name, _)| *name)
     }
 
-    /// Puts the values into a text. A taken one stays a placeholder.
+    /// Expands the variables in `text`. Values extracted from responses remain placeholders.
     pub(super) fn fill(&mut self, text: &str, draft: &mut Draft) -> Result<String, String> {
         self.fill_as(text, false, draft)
     }
 
-    /// The same for credentials, where a variable without a value becomes one of the environment.
+    /// Expands the variables in `text`. If `is_credential` is set, a variable without a value
+    /// becomes a reference to an environment variable.
     pub(super) fn fill_as(
         &mut self,
         text: &str,
@@ -119,6 +124,7 @@ impl<'a> Variables<'a> {
             if done.len() > REQUEST_BODY_BYTES {
                 return Err(format!("a part of it has more than {REQUEST_BODY_BYTES} bytes"));
             }
+
             let Some(name) = name else { continue };
             let is_secret = is_secret(name) && !name.to_lowercase().ends_with("url");
             match (self.get(name), DYNAMIC.iter().find(|(known, _)| *known == name)) {

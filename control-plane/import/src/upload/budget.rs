@@ -1,17 +1,18 @@
-//! Limits the memory of what an upload is parsed into. Aliases and references can multiply a file.
+//! Limits the memory used by a parsed upload, because aliases and references can expand a file to
+//! many times its size.
 
 use serde_json::Value;
 use std::cell::Cell;
 use std::rc::Rc;
 
-/// The memory of all values of an upload, bytes.
+/// Maximum memory used by all values parsed from an upload, in bytes.
 const MEMORY: usize = 48 * 1024 * 1024;
-/// What one value takes without its text, bytes.
+/// Memory used by one value, in bytes, excluding its string contents.
 const VALUE_BYTES: usize = 128;
 
 pub const TOO_LARGE: &str = "this is too much for an upload; use `hyperverge import`";
 
-/// The bytes that are left. Its clones share them.
+/// The number of bytes that an upload may still use. Clones share the same counter.
 #[derive(Clone)]
 pub(crate) struct Budget(Rc<Cell<usize>>);
 
@@ -22,7 +23,7 @@ impl Default for Budget {
 }
 
 impl Budget {
-    /// Counts a value, and returns whether it fits.
+    /// Deducts the size of `value` from the budget. Returns `false` if the budget is exhausted.
     pub(crate) fn take(&self, value: &Value) -> bool {
         self.take_bytes(size(value))
     }
@@ -36,14 +37,16 @@ impl Budget {
         self.0.get() == 0
     }
 
-    /// `parse` gets the most values that it may make of YAML.
+    /// Parses `text` within the budget. The `parse` function receives the maximum number of YAML
+    /// nodes it may create.
     pub(crate) fn parse(&self, text: &str, parse: super::Parse) -> Result<Vec<Value>, String> {
         let most = self.0.get() / VALUE_BYTES;
-        // The JSON parser has no limit of its own.
+        // Estimate the node count up front, because the JSON parser doesn't enforce a limit.
         if text.matches(['{', '[', ',', ':']).count() >= most {
             self.0.set(0);
             return Err(TOO_LARGE.to_owned());
         }
+
         let values = parse(text, most)?;
         if values.iter().all(|value| self.take(value)) {
             Ok(values)

@@ -1,4 +1,5 @@
-//! Converts files that were sent to the control plane. It reads no file and no variable of its host.
+//! Converts files uploaded to the control plane, without reading the host's files or environment
+//! variables.
 
 mod budget;
 
@@ -15,7 +16,7 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::path::PathBuf;
 use std::rc::Rc;
 
-/// The size of all converted monitors as JSON, bytes.
+/// Maximum total size of the converted monitors, in bytes of JSON.
 const RESULT_BYTES: usize = 16 * 1024 * 1024;
 
 type Parse = fn(&str, usize) -> Result<Vec<Value>, String>;
@@ -40,17 +41,18 @@ pub enum Format {
 
 #[derive(Debug)]
 pub struct Conversion {
-    /// For `POST /apply`, with the values of the variables.
+    /// The resources to send to `POST /apply`, with variables expanded.
     pub resources: Vec<Value>,
-    /// The name of a monitor or section, and what was not converted.
+    /// Items that weren't converted, as pairs of monitor or section name and description.
     pub left_out: Vec<(String, String)>,
-    /// What was converted, but needs a look, in the same form.
+    /// Items that were converted but need review, as pairs of monitor or section name and
+    /// description.
     pub warnings: Vec<(String, String)>,
-    /// The variables without a value.
+    /// Names of the variables that have no value.
     pub unset: BTreeSet<String>,
 }
 
-/// Converts the files. `values` takes the place of the environment.
+/// Converts the uploaded files, looking up variables in `values` instead of the environment.
 pub async fn convert(
     format: Format,
     files: Vec<File>,
@@ -60,6 +62,7 @@ pub async fn convert(
     let imported = import(format, files, &budget).await;
     ensure!(!budget.is_spent(), TOO_LARGE);
     let imported = imported?;
+
     let value =
         |name: &str| values.get(name).filter(|value| budget.take_bytes(value.len())).cloned();
     let (mut resources, mut unset) = (Vec::new(), BTreeSet::new());
@@ -69,6 +72,7 @@ pub async fn convert(
         unset.extend(missing.into_iter().map(|one| one.variable));
         resources.push(resource);
     }
+
     ensure!(!budget.is_spent(), TOO_LARGE);
     Ok(Conversion { resources, left_out: imported.left_out, warnings: imported.warnings, unset })
 }

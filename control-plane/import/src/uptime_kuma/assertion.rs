@@ -1,4 +1,4 @@
-//! Converts the JSON query and the conditions of Uptime Kuma to expressions in CEL.
+//! Converts Uptime Kuma's JSON queries and conditions to CEL expressions.
 
 use super::entry::Entry;
 use crate::loose;
@@ -6,7 +6,7 @@ use hyperverge_protocol::monitor::RecordType;
 use serde::Deserialize;
 use serde_json::json;
 
-/// A comparison, or a group of them.
+/// A single comparison or a group of nested conditions.
 #[derive(Default, Deserialize)]
 #[serde(default, rename_all = "camelCase")]
 struct Condition {
@@ -16,11 +16,13 @@ struct Condition {
     children: Vec<Self>,
 }
 
-/// `None` unless the query is a plain path, such as `$.items[0].state`.
+/// Converts a JSON query to CEL. Returns `None` unless the query is a simple path, such as
+/// `$.items[0].state`.
 pub(super) fn json_query(entry: &Entry) -> Option<String> {
     let path = entry.json_path.trim();
     let path = path.strip_prefix('$').filter(|rest| !rest.starts_with(char::is_alphabetic));
     let path = path.unwrap_or(entry.json_path.trim()).trim_start_matches('.');
+
     let mut value = "response.json()".to_owned();
     for step in path.split('.').filter(|_| !path.is_empty()) {
         let (key, indexes) = step.split_at(step.find('[').unwrap_or(step.len()));
@@ -34,6 +36,7 @@ pub(super) fn json_query(entry: &Entry) -> Option<String> {
         }
         value += indexes;
     }
+
     let expected = &entry.expected_value;
     match entry.json_path_operator.as_deref().unwrap_or("==") {
         "==" => Some(format!("string({value}) == {}", json!(expected))),
@@ -47,7 +50,7 @@ pub(super) fn json_query(entry: &Entry) -> Option<String> {
     }
 }
 
-/// One record of a `dns` monitor must meet its conditions.
+/// Returns an expression that requires at least one DNS record to satisfy the monitor's conditions.
 pub(super) fn dns_conditions(entry: &Entry) -> Option<String> {
     let test = group(&loose::plain::<Vec<Condition>>(&entry.conditions)?)?;
     match entry.dns_resolve_type {
@@ -59,7 +62,7 @@ pub(super) fn dns_conditions(entry: &Entry) -> Option<String> {
     }
 }
 
-/// Uptime Kuma joins conditions from left to right, and `and` binds no closer than `or`.
+/// Joins conditions from left to right, because Uptime Kuma gives `and` and `or` equal precedence.
 fn group(conditions: &[Condition]) -> Option<String> {
     let (first, others) = conditions.split_first()?;
     others.iter().try_fold(first.test()?, |left, next| {
@@ -73,6 +76,7 @@ impl Condition {
         if !self.children.is_empty() {
             return group(&self.children);
         }
+
         let value = json!(self.value);
         let positive = self.operator.strip_prefix("not_");
         let test = match positive.unwrap_or(&self.operator) {

@@ -1,4 +1,4 @@
-//! Converts the monitors of Uptime Kuma that have a connection string: PostgreSQL, MySQL, Redis.
+//! Converts Uptime Kuma monitors that use a connection string: PostgreSQL, MySQL and Redis.
 
 use super::entry::Entry;
 use crate::draft::{Draft, host_and_port};
@@ -7,11 +7,12 @@ use hyperverge_protocol::monitor::{Kind, Security};
 use url::Url;
 
 pub(super) fn convert(kind: Kind, entry: &Entry) -> Result<Draft, String> {
-    // No message quotes the string, because it holds a password.
+    // Never quote the connection string in an error, because it contains a password.
     let unreadable = "its connection string must be a URL with a host";
     let url = Url::parse(entry.database_connection_string.trim()).map_err(|_| unreadable)?;
     let port = url.port().map(u32::from);
     let mut draft = Draft::new(kind, &host_and_port(url.host_str().ok_or(unreadable)?, port));
+
     let login = &mut draft.spec.login;
     login.username = decoded(url.username());
     login.password = url.password().and_then(decoded);
@@ -24,6 +25,7 @@ pub(super) fn convert(kind: Kind, entry: &Entry) -> Result<Draft, String> {
         login.security = Security::Tls;
         draft.spec.tls.verify = !entry.ignore_tls;
     }
+
     for (name, value) in url.query_pairs() {
         match (kind, name.as_ref(), value.as_ref()) {
             (_, "ssl", "false" | "0") | (Kind::Postgres, "sslmode", "disable") => {}
@@ -34,6 +36,7 @@ pub(super) fn convert(kind: Kind, entry: &Entry) -> Result<Draft, String> {
             _ => draft.leave_out(format!("the parameter `{name}` of its connection string")),
         }
     }
+
     let query = entry.database_query.trim().trim_end_matches(';');
     if kind != Kind::Redis && !query.is_empty() && !query.eq_ignore_ascii_case("select 1") {
         draft.pause("its query: a check only logs in, and sees whether the server answers");
@@ -41,12 +44,14 @@ pub(super) fn convert(kind: Kind, entry: &Entry) -> Result<Draft, String> {
     Ok(draft)
 }
 
-/// A part of a URL, unless it is empty. A `%` that begins no escape stays.
+/// Percent-decodes a URL component, or returns `None` if it is empty. A `%` that doesn't start an
+/// escape is preserved.
 fn decoded(part: &str) -> Option<String> {
     (!part.is_empty()).then(|| percent_decode(part).unwrap_or_else(|| part.to_owned()))
 }
 
-/// For the value of `sslmode` of PostgreSQL, and for the JSON in `ssl` of MySQL.
+/// Returns `true` if PostgreSQL's `sslmode` value or MySQL's `ssl` JSON disables certificate
+/// verification.
 fn skips_verification(value: &str) -> bool {
     let options: serde_json::Value = serde_json::from_str(value).unwrap_or_default();
     value == "no-verify" || options["rejectUnauthorized"] == false

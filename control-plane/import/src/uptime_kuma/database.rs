@@ -1,4 +1,4 @@
-//! Reads the SQLite database of Uptime Kuma in the form of a backup.
+//! Reads an Uptime Kuma SQLite database into the JSON backup format.
 
 use crate::upload::{Budget, File, TOO_LARGE};
 use anyhow::{Context, Result};
@@ -8,14 +8,15 @@ use sqlx::sqlite::{SqliteConnectOptions, SqliteRow};
 use sqlx::{Column, Connection, Row, SqliteConnection};
 use std::path::Path;
 
-/// A join can repeat one long text many times. Its limits are far above those of labels.
+/// Selects a monitor's tags. The output is truncated because a join can repeat a long string many
+/// times, but the limits are far above those for labels.
 const TAGS: &str = "(SELECT json_group_array(json_object('name', name, 'value', value)) FROM
     (SELECT substr(tag.name, 1, 1000) AS name, substr(monitor_tag.value, 1, 1000) AS value
     FROM monitor_tag JOIN tag ON tag.id = monitor_tag.tag_id WHERE monitor_tag.monitor_id = monitor.id
     LIMIT 1000))";
 const NOTIFIED: &str = "(SELECT json_group_array(notification_id) FROM monitor_notification
     WHERE monitor_id = monitor.id)";
-/// Reads status pages with their groups, and the ids of each group's monitors.
+/// Selects status pages with their groups and each group's monitor IDs.
 const PAGES: &str = "SELECT json_object('name', slug, 'title', title, 'published', published,
         'host', (SELECT domain FROM status_page_cname c WHERE c.status_page_id = p.id LIMIT 1),
         'groups', (SELECT json_group_array(json_object('name', g.name, 'monitors',
@@ -24,11 +25,12 @@ const PAGES: &str = "SELECT json_object('name', slug, 'title', title, 'published
             FROM (SELECT * FROM \"group\" ORDER BY weight, id) g WHERE g.status_page_id = p.id)
         ) AS page FROM status_page p ORDER BY id";
 
-/// Instructions of SQLite that one statement may take in an uploaded database.
+/// Maximum number of SQLite instructions per statement when reading an uploaded database.
 const INSTRUCTIONS: i32 = 50_000_000;
-/// Where the header says whether the database has a write-ahead log.
+/// The bytes of the SQLite header that indicate whether the database uses a write-ahead log.
 const JOURNAL_VERSIONS: std::ops::Range<usize> = 18..20;
-/// Leaves out views and tables with computed columns, because they run SQL of the file.
+/// Lists the tables that are safe to read. Views and tables with generated columns are excluded,
+/// because they execute SQL from the file.
 const TABLES: &str = "SELECT name FROM pragma_table_list t WHERE CASE type WHEN 'table'
     THEN NOT EXISTS (SELECT 1 FROM pragma_table_xinfo(t.name) WHERE hidden) END";
 
@@ -39,9 +41,9 @@ pub(super) async fn read(path: &Path) -> Result<Value> {
     backup(connection, path, |_| true).await
 }
 
-/// Opens the database in memory.
+/// Reads an uploaded database by opening it in memory.
 pub(crate) async fn read_upload(mut file: File, budget: &Budget) -> Result<Value> {
-    // A database in memory cannot have a log.
+    // Disable the write-ahead log, which in-memory databases don't support.
     file.content.get_mut(JOURNAL_VERSIONS).unwrap_or_default().fill(1);
     let options = SqliteConnectOptions::new().in_memory(true).row_buffer_size(1);
     let options = options.pragma("trusted_schema", "OFF").pragma("cell_size_check", "ON");
@@ -66,7 +68,8 @@ async fn backup(
         }
         Ok(rows)
     };
-    // Older versions have fewer tables.
+
+    // Check which tables exist, because older versions of Uptime Kuma lack some of them.
     let tables = rows(TABLES).await?;
     let has = |names: &[&str]| names.iter().all(|name| tables.contains(&json!({ "name": name })));
     anyhow::ensure!(
@@ -74,10 +77,12 @@ async fn backup(
         "{} is not a database of Uptime Kuma: it has no table `monitor`",
         path.display()
     );
+
     let tags = if has(&["tag", "monitor_tag"]) { TAGS } else { "NULL" };
     let notified = if has(&["monitor_notification"]) { NOTIFIED } else { "NULL" };
     let more = format!("{tags} AS tags, {notified} AS notificationIDList");
     let monitors = rows(&format!("SELECT *, {more} FROM monitor ORDER BY id")).await?;
+
     let (mut pages, mut notifications) = (Vec::<Value>::new(), Vec::new());
     if has(&["status_page", "group", "monitor_group", "status_page_cname"]) {
         for row in rows(PAGES).await? {
@@ -87,10 +92,12 @@ async fn backup(
     if has(&["notification"]) {
         notifications = rows("SELECT * FROM notification ORDER BY id").await?;
     }
+
     Ok(json!({ "monitorList": monitors, "notificationList": notifications, "pages": pages }))
 }
 
-/// A row with all its columns. Their number and types differ between versions.
+/// Converts a row to a JSON object. Columns are read dynamically because their number and types
+/// vary between versions.
 fn object(row: &SqliteRow) -> Value {
     let value = |at: usize| {
         let whole = row.try_get::<Option<i64>, _>(at).map(Value::from);

@@ -1,20 +1,23 @@
-//! A monitor as Uptime Kuma stores it. Every monitor has the fields of all types.
+//! Uptime Kuma's stored monitor format, in which every monitor has the fields of all monitor types.
 
 use crate::loose;
 use hyperverge_protocol::monitor::{Method, RecordType};
 use serde::Deserialize;
 use serde_json::Value;
 
-/// The fields have the names of the database's columns. An alias is the name in a backup.
+/// An Uptime Kuma monitor. Field names match the database columns, and aliases match the keys in a
+/// backup.
 #[derive(Default, Deserialize)]
 #[serde(default)]
 pub(super) struct Entry {
     pub(super) name: String,
     pub(super) r#type: String,
     pub(super) active: Option<bool>,
-    /// In seconds, as the next two.
+    /// Check interval, in seconds.
     pub(super) interval: f64,
+    /// Check timeout, in seconds.
     pub(super) timeout: f64,
+    /// Interval between retries, in seconds.
     #[serde(alias = "retryInterval")]
     pub(super) retry_interval: f64,
     pub(super) maxretries: Option<u32>,
@@ -33,7 +36,7 @@ pub(super) struct Entry {
 
     pub(super) url: String,
     pub(super) method: Method,
-    /// A person types them as JSON, which may be broken.
+    /// Request headers as user-entered JSON, which may be invalid.
     pub(super) headers: Value,
     pub(super) body: Option<String>,
     #[serde(alias = "httpBodyEncoding")]
@@ -82,7 +85,7 @@ pub(super) struct Entry {
     pub(super) database_connection_string: String,
     #[serde(alias = "databaseQuery")]
     pub(super) database_query: String,
-    /// Also the password of a `mysql` monitor.
+    /// Uptime Kuma also uses this field for the password of a `mysql` monitor.
     #[serde(alias = "radiusPassword")]
     pub(super) radius_password: Option<String>,
 
@@ -98,7 +101,7 @@ pub(super) struct Entry {
     pub(super) grpc_body: Value,
 }
 
-/// Fields whose text is JSON.
+/// Fields that contain JSON encoded as a string.
 const JSON: [&str; 8] = [
     "accepted_statuscodes",
     "accepted_statuscodes_json",
@@ -110,13 +113,15 @@ const JSON: [&str; 8] = [
     "tags",
 ];
 
-/// Uptime Kuma's own records. These lists have keys in lower case and without `_`.
+/// Keys that Uptime Kuma uses for internal bookkeeping. Keys in this and the following lists are
+/// lowercase, without underscores.
 const RECORDS: &str = "childrenids createddate dnslastresult forceinactive id includesensitivedata \
     maintenance parent path pathname pushtoken screenshot userid weight";
-/// Beginnings of keys that only a type or a login uses that the report names as a whole.
+/// Prefixes of keys that belong to unsupported monitor types or authentication methods. The report
+/// lists the type or method instead of each key.
 const OF_OTHER_TYPES: &str = "authdomain authworkstation docker game grpcprotobuf \
     kafka location manual mqtt oauth rabbitmq radius remotebrowser snmp systemservice";
-/// The defaults of options that are not converted, besides `false` and 0.
+/// Default values of unsupported options, where the default isn't `false` or 0.
 const DEFAULTS: [(&str, &str); 11] = [
     ("expectedtlsalert", "none"),
     ("ntprootdispersionthreshold", "500"),
@@ -131,21 +136,24 @@ const DEFAULTS: [(&str, &str); 11] = [
     ("saveerrorresponse", "1"),
 ];
 
-/// Parses the fields that hold JSON, and adds what older versions lack.
+/// Parses JSON-encoded fields, and fills in fields that are missing in older versions.
 pub(super) fn normalised(mut entry: Value) -> Value {
-    // Versions before the choice of a method have only the user. Later, null means no sign-in.
+    // Versions that predate `authMethod` store only the credentials, so assume basic
+    // authentication. In later versions, null means no authentication.
     if let Some(fields) = entry.as_object_mut()
         && !fields.contains_key("authMethod")
     {
         fields.entry("auth_method").or_insert_with(|| "basic".into());
     }
-    // Lists that people write leave out the usual type, and have a `url` for every type.
+
+    // Hand-written lists omit the type of HTTP monitors, and use `url` for every monitor type.
     if entry.is_object() && loose::is_empty(&entry["type"]) && entry["url"].is_string() {
         entry["type"] = "http".into();
     }
     if entry["type"] == "ping" && loose::is_empty(&entry["hostname"]) {
         entry["hostname"] = entry["url"].clone();
     }
+
     for key in JSON {
         if let Some(value) = entry.get_mut(key)
             && let Some(parsed) = value.as_str().and_then(|text| serde_json::from_str(text).ok())

@@ -1,4 +1,4 @@
-//! Converts the monitors of Uptime Kuma that send an HTTP request.
+//! Converts Uptime Kuma monitors that send an HTTP request.
 
 use super::entry::Entry;
 use crate::draft::Draft;
@@ -8,16 +8,17 @@ use base64::engine::general_purpose::STANDARD;
 use hyperverge_protocol::monitor::{Auth, Basic, Kind, Oauth2};
 use std::collections::BTreeMap;
 
-/// Uptime Kuma's default, which becomes the default here.
+/// Uptime Kuma's default redirect limit. Monitors with this value get HyperVerge's default instead.
 const USUAL_REDIRECTS: u32 = 10;
-/// Uptime Kuma warns 21, 14 and 7 days before a certificate expires.
+/// Certificate expiry threshold, matching the first of Uptime Kuma's warnings at 21, 14 and 7 days.
 pub(super) const CERTIFICATE_DAYS: u32 = 21;
 
-/// `word` is the monitor's type.
+/// Converts an `http`, `keyword` or `json-query` monitor.
 pub(super) fn convert(entry: &Entry, word: &str) -> Result<Draft, String> {
     let mut draft = Draft::new(Kind::Http, &entry.url);
     draft.spec.http.headers = headers(entry, &mut draft);
     draft.spec.http.auth = auth(entry, &mut draft);
+
     let spec = &mut draft.spec;
     spec.http.method = entry.method;
     spec.http.body.clone_from(&entry.body);
@@ -25,6 +26,7 @@ pub(super) fn convert(entry: &Entry, word: &str) -> Result<Draft, String> {
     if let Some(redirects) = entry.maxredirects.filter(|most| *most != USUAL_REDIRECTS) {
         spec.http.redirects = u8::try_from(redirects).unwrap_or(u8::MAX);
     }
+
     if !entry.accepted_statuscodes_json.is_empty() {
         let codes = entry.accepted_statuscodes_json.iter().flat_map(|text| text.split(','));
         let codes: Result<_, &str> = codes.map(str::parse).collect();
@@ -33,6 +35,7 @@ pub(super) fn convert(entry: &Entry, word: &str) -> Result<Draft, String> {
     if entry.expiry_notification && spec.target.starts_with("https:") {
         spec.warn.certificate_days = Some(CERTIFICATE_DAYS);
     }
+
     let has_type = spec.http.headers.keys().any(|name| name.eq_ignore_ascii_case("content-type"));
     if entry.body.as_ref().is_some_and(|body| !body.trim().is_empty()) && !has_type {
         let media_type = match entry.http_body_encoding.as_deref() {
@@ -42,8 +45,10 @@ pub(super) fn convert(entry: &Entry, word: &str) -> Result<Draft, String> {
         };
         spec.http.headers.insert("Content-Type".to_owned(), media_type.to_owned());
     }
+
     match word {
-        // A monitor keeps its keyword when its type changes. Only `keyword` uses it.
+        // Only `keyword` monitors use the keyword. On other monitors it is left over from a type
+        // change.
         "keyword" => draft.expect_text(&entry.keyword, !entry.invert_keyword),
         "json-query" => match super::assertion::json_query(entry) {
             Some(assertion) => draft.spec.assert.push(assertion),
@@ -60,7 +65,9 @@ pub(super) fn convert(entry: &Entry, word: &str) -> Result<Draft, String> {
 pub(super) fn websocket(entry: &Entry) -> Draft {
     let mut draft = Draft::new(Kind::Websocket, &entry.url);
     let mut headers = headers(entry, &mut draft);
-    // Agents of version 0.2.0 know only the header.
+
+    // Pass credentials as an `Authorization` header, the only form that version 0.2.0 agents
+    // support.
     let authorization = match auth(entry, &mut draft) {
         Some(Auth::Bearer(token)) => Some(format!("Bearer {token}")),
         Some(Auth::Basic(Basic { username, password })) => {
@@ -76,6 +83,7 @@ pub(super) fn websocket(entry: &Entry) -> Draft {
     {
         headers.extend(value.map(|value| (name.to_owned(), value)));
     }
+
     draft.spec.websocket.headers = headers;
     draft.spec.tls.verify = !entry.ignore_tls;
     if entry.accepted_statuscodes_json.iter().any(|code| code != "1000") {

@@ -1,4 +1,4 @@
-//! Converts a backup or a database of Uptime Kuma.
+//! Converts an Uptime Kuma backup or database.
 
 mod assertion;
 mod connection;
@@ -25,16 +25,17 @@ use std::path::Path;
 
 pub(crate) const DATABASE: &[u8] = b"SQLite format 3";
 
-/// Entries are read one by one, so that a bad one does not stop the others.
+/// An Uptime Kuma backup. Entries are deserialised individually, so that an invalid entry doesn't
+/// fail the whole import.
 #[derive(Default, Deserialize)]
 #[serde(default, rename_all = "camelCase")]
 struct Backup {
-    /// A list, or an object with the ids as keys.
+    /// The monitors, as either an array or an object keyed by ID.
     #[serde(alias = "monitors")]
     monitor_list: Value,
     #[serde(alias = "notifications")]
     notification_list: Vec<Value>,
-    /// Only a database has them.
+    /// Status pages, which are only present when importing a database.
     pages: Vec<Value>,
 }
 
@@ -52,11 +53,11 @@ struct Page {
 #[serde(default)]
 struct PageGroup {
     name: String,
-    /// Their ids.
+    /// IDs of the monitors in the group.
     monitors: Vec<String>,
 }
 
-/// The title in Uptime Kuma and the name here of each monitor, by its id.
+/// Maps each monitor's Uptime Kuma ID to its original title and its imported name.
 type Names = BTreeMap<String, (String, String)>;
 
 pub async fn read(path: &Path) -> Result<Imported> {
@@ -80,6 +81,7 @@ pub(super) fn add(file: &Value, mut imported: Imported) -> Imported {
         Value::Object(by_id) => by_id.into_values().collect(),
         other => vec![other],
     };
+
     let channels = Channels::add(&backup.notification_list, &mut imported);
     let mut names = Names::new();
     let paused = in_paused_groups(&entries);
@@ -97,6 +99,7 @@ pub(super) fn add(file: &Value, mut imported: Imported) -> Imported {
         }
         names.extend(name.map(|name| (id, (title, name))));
     }
+
     for entry in &backup.pages {
         let page = imported.read(&title(entry, "name", "status page"), entry, |_, _| false);
         imported.pages.extend(page.map(|page| status_page(page, &names)));
@@ -104,7 +107,8 @@ pub(super) fn add(file: &Value, mut imported: Imported) -> Imported {
     imported
 }
 
-/// Scripts keep a bare list, the monitors by their ids, or one monitor.
+/// Normalises a file to the backup format. Export scripts may write a bare array, an object keyed
+/// by ID, or a single monitor.
 fn as_backup(file: &Value) -> Value {
     let is_monitor = |entry: &Value| entry["type"].is_string() || entry["url"].is_string();
     match file {
@@ -118,13 +122,14 @@ fn is_paused(entry: &Value) -> bool {
     loose::plain(&entry["active"]) == Some(false)
 }
 
-/// The ids of the entries below a paused group, at any depth.
+/// Returns the IDs of all descendants of paused groups.
 fn in_paused_groups(entries: &[Value]) -> BTreeSet<String> {
     let mut children: BTreeMap<String, Vec<String>> = BTreeMap::new();
     for entry in entries.iter().filter(|entry| !loose::is_empty(&entry["id"])) {
         children.entry(title(entry, "parent", "")).or_default().push(title(entry, "id", ""));
     }
     children.remove("");
+
     let paused = entries.iter().filter(|entry| is_paused(entry));
     let mut open: Vec<String> = paused.map(|entry| title(entry, "id", "")).collect();
     let mut found = BTreeSet::new();
@@ -137,7 +142,8 @@ fn in_paused_groups(entries: &[Value]) -> BTreeSet<String> {
 }
 
 fn status_page(page: Page, names: &Names) -> StatusPage {
-    // The names of a page's parts must differ. One part too many stays, so that `apply` names the limit.
+    // Component names must be unique within a page. Keep one component beyond the limit, so that
+    // `apply` reports that the limit was exceeded.
     let mut taken = crate::name::UniqueNames::default();
     let mut part = |id: &String| {
         let (title, monitor) = names.get(id).filter(|_| taken.count() <= PARTS)?;
@@ -148,6 +154,7 @@ fn status_page(page: Page, names: &Names) -> StatusPage {
         name,
         parts: monitors.iter().filter_map(&mut part).collect(),
     };
+
     StatusPage {
         name: slug(&page.name),
         title: page.title,

@@ -1,4 +1,4 @@
-//! Converts a monitor of Uptime Kuma: what all types share, and the small types.
+//! Converts the settings common to all Uptime Kuma monitors, and the simpler monitor types.
 
 use super::entry::Entry;
 use super::notification::Channels;
@@ -27,6 +27,7 @@ pub(super) fn convert(entry: Entry, channels: &Channels) -> Result<Draft, String
         "group" => return Err("a group: its monitors are imported without it".to_owned()),
         other => return Err(unknown_type("type", other)),
     };
+
     let span = |seconds: f64| (seconds > 0.0).then(|| Span::from_secs(seconds.round() as u64));
     let spec = &mut draft.spec;
     spec.interval = span(entry.interval).unwrap_or(spec.interval);
@@ -34,8 +35,10 @@ pub(super) fn convert(entry: Entry, channels: &Channels) -> Result<Draft, String
     for tag in &entry.tags {
         spec.labels.insert(slug(&title(tag, "name", "")), title(tag, "value", "yes"));
     }
+
     if spec.kind != Kind::Heartbeat {
-        // Uptime Kuma sets the timeout to 80 % of the interval, which can exceed the limit here.
+        // Clamp the timeout, because Uptime Kuma sets it to 80% of the interval, which can exceed
+        // our limit.
         spec.timeout = span(entry.timeout).map(|timeout| timeout.min(Span(TIMEOUT_MAX)));
         spec.invert = entry.upside_down;
         spec.network.family = match entry.ip_family.as_str() {
@@ -50,12 +53,14 @@ pub(super) fn convert(entry: Entry, channels: &Channels) -> Result<Draft, String
             draft.leave_out("its interval between retries");
         }
     }
+
     draft.spec.notify = channels.named(&entry.notifications);
     add_conditions(&entry, &mut draft);
     Ok(draft)
 }
 
-/// A monitor keeps its conditions when its type changes. Only these types use them.
+/// Converts the conditions of DNS, MySQL and PostgreSQL monitors. Conditions on other monitors are
+/// left over from a type change, and are ignored.
 fn add_conditions(entry: &Entry, draft: &mut Draft) {
     let kind = draft.spec.kind;
     if loose::is_empty(&entry.conditions)
@@ -69,16 +74,19 @@ fn add_conditions(entry: &Entry, draft: &mut Draft) {
     }
 }
 
-/// Uptime Kuma verifies the certificate of a port only if it also warns of its expiry.
+/// Converts a `port` monitor. Uptime Kuma only verifies the certificate if expiry notifications are
+/// enabled.
 fn port(entry: &Entry) -> Draft {
     let target = host_and_port(&entry.hostname, entry.port);
     let security = entry.smtp_security.as_str();
     if !entry.expiry_notification || !matches!(security, "secure" | "starttls") {
         return Draft::new(Kind::Tcp, &target);
     }
+
     let mut draft = Draft::new(Kind::Tls, &target);
     draft.spec.warn.certificate_days = Some(http::CERTIFICATE_DAYS);
-    // Uptime Kuma tells SMTP, IMAP and XMPP apart by the greeting.
+    // Infer the protocol from the port. Uptime Kuma instead detects SMTP, IMAP or XMPP from the
+    // server's greeting.
     match (security, entry.port) {
         ("secure", _) => {}
         (_, Some(25 | 587 | 2525)) => draft.spec.tls.starttls = Some(StartTls::Smtp),
@@ -94,7 +102,7 @@ fn ntp(entry: &Entry) -> Draft {
 
 fn dns(entry: &Entry) -> Draft {
     let mut draft = Draft::new(Kind::Dns, &entry.hostname);
-    // The text can list several servers. The first one is enough.
+    // The field can list several servers, but only the first is needed.
     let server = entry.dns_resolve_server.split(',').map(str::trim).find(|one| !one.is_empty());
     let port = entry.port.filter(|port| *port != 53);
     draft.spec.dns.server = server.map(|server| host_and_port(server, port));
@@ -106,7 +114,7 @@ fn dns(entry: &Entry) -> Draft {
 }
 
 fn smtp(entry: &Entry) -> Draft {
-    // Uptime Kuma's default port is 25 with TLS too.
+    // Uptime Kuma defaults to port 25, even with TLS.
     let port = entry.port.or(Some(25));
     let mut draft = Draft::new(Kind::Smtp, &host_and_port(&entry.hostname, port));
     draft.spec.login.security = match entry.smtp_security.as_str() {
@@ -117,7 +125,8 @@ fn smtp(entry: &Entry) -> Draft {
     draft
 }
 
-/// Uptime Kuma calls any method, and a `grpc` check only that of the health service.
+/// Converts a gRPC monitor. Uptime Kuma can call any method, whereas a `grpc` check only calls the
+/// health service.
 fn grpc(entry: &Entry) -> Draft {
     let mut draft = Draft::new(Kind::Grpc, &entry.grpc_url);
     draft.spec.grpc.tls = entry.grpc_enable_tls;

@@ -1,4 +1,4 @@
-//! Converts the notifications of Uptime Kuma to channels.
+//! Converts Uptime Kuma notifications to channels.
 
 use crate::channel::{Channel, Service};
 use crate::imported::{Imported, title};
@@ -36,17 +36,19 @@ const SERVICES: [Service; 11] = [
         ],
     ),
 ];
-/// Settings without which a channel would fail, or reach other people.
+/// Unsupported settings that are reported, because without them a channel would fail or reach
+/// different recipients.
 const NEEDED: [&str; 5] = ["ntfyusername", "mattermostchannel", "smtpBCC", "smtpCC", "threadId"];
 
-/// The name of each channel, by the id of its notification.
+/// Maps Uptime Kuma notification IDs to channel names.
 pub(super) struct Channels(BTreeMap<String, String>);
 
 impl Channels {
     pub(super) fn add(notifications: &[Value], imported: &mut Imported) -> Self {
         let mut names = BTreeMap::new();
         for entry in notifications {
-            // Uptime Kuma keeps the settings as JSON in a text. Its API has them in the entry.
+            // Stored entries have their settings in a JSON string, whereas entries from the Uptime
+            // Kuma API have them inline.
             let parsed = entry["config"].as_str().and_then(|text| serde_json::from_str(text).ok());
             let settings: Value = parsed.unwrap_or_else(|| entry.clone());
             let name = title(entry, "name", "channel");
@@ -58,6 +60,7 @@ impl Channels {
             let Some(channel) = imported.add_channel(&name, &name, channel) else {
                 continue;
             };
+
             for key in NEEDED.iter().filter(|key| !loose::is_empty(&settings[key])) {
                 imported.leave_out(&name, format!("the option `{key}`"));
             }
@@ -66,7 +69,8 @@ impl Channels {
         Self(names)
     }
 
-    /// `ids` is a list, or an object that says for each id whether it is used.
+    /// Returns the channel names for `ids`, which is either an array or an object that maps each ID
+    /// to whether it is enabled.
     pub(super) fn named(&self, ids: &Value) -> Vec<String> {
         let chosen = loose::plain::<BTreeMap<String, bool>>(ids)
             .map(|ids| ids.into_iter().filter_map(|(id, is_on)| is_on.then_some(id)).collect());

@@ -1,4 +1,4 @@
-//! Options of Uptime Kuma that change what a monitor sends or means.
+//! Tests for Uptime Kuma options that affect a monitor's request or the meaning of its result.
 
 use super::convert;
 use crate::resource;

@@ -1,4 +1,4 @@
-//! Finds the rows and columns of a list.
+//! Splits a URL list into rows and columns.
 
 use super::url_of;
 use crate::imported::Imported;
@@ -7,7 +7,7 @@ use anyhow::{Result, bail};
 use std::collections::BTreeMap;
 
 const DELIMITERS: [u8; 4] = [b'\t', b';', b',', b'|'];
-/// A title and notes may stand above the header.
+/// Maximum number of rows searched for the header, which may follow a title or notes.
 const ROWS_ABOVE_HEADER: usize = 20;
 
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
@@ -21,7 +21,7 @@ pub(super) enum Column {
     Labels,
 }
 
-/// Each column with its headings, the best first.
+/// The accepted headings for each column, in order of preference.
 const HEADINGS: [(Column, &str); 7] = [
     (Column::Url, "url urls uri target link endpoint address website site domain host"),
     (Column::Name, "name title monitor service"),
@@ -44,7 +44,7 @@ impl Row {
     }
 }
 
-/// A line number, and the cells there.
+/// A line number and the cells on that line.
 type Record = (u64, Vec<String>);
 
 pub(super) fn rows(text: &str, file: &str, imported: &mut Imported) -> Result<Vec<Row>> {
@@ -52,6 +52,7 @@ pub(super) fn rows(text: &str, file: &str, imported: &mut Imported) -> Result<Ve
         bail!("{file} is not a text file; save a spreadsheet as CSV");
     }
     let text = &text.replace("\r\n", "\n").replace('\r', "\n");
+
     let headed = DELIMITERS.into_iter().filter_map(|delimiter| {
         let mut above = records(text, delimiter).take(ROWS_ABOVE_HEADER).enumerate();
         let headers =
@@ -65,6 +66,7 @@ pub(super) fn rows(text: &str, file: &str, imported: &mut Imported) -> Result<Ve
     else {
         return Ok(without_header(text, file, imported));
     };
+
     for (_, heading) in header
         .iter()
         .enumerate()
@@ -72,10 +74,12 @@ pub(super) fn rows(text: &str, file: &str, imported: &mut Imported) -> Result<Ve
     {
         imported.leave_out("the header", format!("the column `{heading}`"));
     }
+
     if header.len() == 1 && !text.contains('"') {
         let rest = lines(text).skip_while(|(_, cells)| *cells != header).skip(1);
         return Ok(rest.map(|record| unnamed(record, imported)).collect());
     }
+
     let mut rows = Vec::new();
     for (line, cells) in records(text, delimiter).skip(at + 1).filter(|(_, cells)| *cells != header)
     {
@@ -97,6 +101,7 @@ fn columns(header: &[String]) -> BTreeMap<Column, usize> {
         header.iter().zip(0..).find(|(heading, _)| *heading == known).map(|(_, at)| at)
     };
     let ending = |end: &str| header.iter().position(|heading| heading.ends_with(end));
+
     let position = |(column, known): (Column, &str)| {
         let compound = match column {
             Column::Url if header.len() > 1 => ending("-url"),
@@ -109,14 +114,16 @@ fn columns(header: &[String]) -> BTreeMap<Column, usize> {
     HEADINGS.into_iter().filter_map(position).collect()
 }
 
-/// The records that have content, without comments.
+/// Parses delimited records, skipping empty records and comments.
 fn records(text: &str, delimiter: u8) -> impl Iterator<Item = Record> {
     let mut reader = csv::ReaderBuilder::new();
     let reader =
         reader.delimiter(delimiter).has_headers(false).flexible(true).from_reader(text.as_bytes());
+
     let all = reader.into_records().flatten().map(|record| {
         let start = record.position().map_or((1, 0), |at| (at.line(), at.byte() as usize));
-        // The position is before the empty lines above the record.
+        // The reader reports the position before any preceding blank lines, so add them to the line
+        // number.
         let empty =
             text.get(start.1..).unwrap_or_default().bytes().take_while(|b| *b == b'\n').count();
         let cell = |cell: &str| {
@@ -132,7 +139,7 @@ fn is_comment(cell: &str) -> bool {
     cell.len() > 1 && cell.starts_with('#') && !cell[1..].starts_with(|c: char| c.is_ascii_digit())
 }
 
-/// Each line as its words.
+/// Splits each line into whitespace-separated words.
 fn lines(text: &str) -> impl Iterator<Item = Record> {
     let cells = |line: &str| {
         let words = line.split_whitespace().take_while(|word| !word.starts_with('#'));
@@ -144,7 +151,10 @@ fn lines(text: &str) -> impl Iterator<Item = Record> {
     (1..).zip(text.lines().map(cells)).filter(|(_, cells)| !cells.is_empty())
 }
 
-/// A URL may have a comma or a semicolon. So they only part cells in a CSV file, or before the URL.
+/// Parses a list that has no header.
+///
+/// URLs can contain commas and semicolons, so these only count as delimiters in a CSV file or
+/// before the URL's path.
 fn without_header(text: &str, file: &str, imported: &mut Imported) -> Vec<Row> {
     let is_csv = file.to_lowercase().ends_with(".csv");
     let parts_cells = |delimiter: &u8| {
@@ -159,13 +169,14 @@ fn without_header(text: &str, file: &str, imported: &mut Imported) -> Vec<Row> {
             .filter(|line| line.contains("://") || line.contains('.'))
             .all(|line| is_parted(line) || is_comment(line))
     };
+
     match DELIMITERS.into_iter().find(parts_cells) {
         Some(delimiter) => records(text, delimiter).map(|it| unnamed(it, imported)).collect(),
         None => lines(text).map(|it| unnamed(in_two(it), imported)).collect(),
     }
 }
 
-/// Joins the words beside the URL of a line. They are its name.
+/// Separates a line's URL from the surrounding words, which are joined to form the monitor name.
 fn in_two((line, words): Record) -> Record {
     let (mut cells, name): (Vec<_>, Vec<_>) =
         words.iter().cloned().partition(|word| word.contains("://"));
@@ -176,7 +187,7 @@ fn in_two((line, words): Record) -> Record {
     (line, cells)
 }
 
-/// Without a header, one cell has the URL, and the first other one the name.
+/// Builds a row without a header, using the first cell that isn't a URL as the name.
 fn unnamed((line, mut cells): Record, imported: &mut Imported) -> Row {
     cells.retain(|cell| !cell.is_empty());
     let at = cells
@@ -186,6 +197,7 @@ fn unnamed((line, mut cells): Record, imported: &mut Imported) -> Row {
     let url = at.map(|at| (Column::Url, cells.remove(at)));
     let name =
         cells.iter().position(|it| !it.contains("://")).map(|at| (Column::Name, cells.remove(at)));
+
     if url.is_some() && !cells.is_empty() {
         let why = "its further cells: write one URL in a line, or add a header such as `name,url,interval`";
         imported.leave_out(&format!("line {line}"), why);

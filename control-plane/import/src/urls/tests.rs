@@ -1,4 +1,4 @@
-//! Lists in their usual forms.
+//! Tests for importing URL lists in common formats.
 
 use super::*;
 use crate::tests::assert_gives;

@@ -1,4 +1,4 @@
-//! Converts one endpoint of Gatus.
+//! Converts a Gatus endpoint to a monitor.
 
 mod scheme;
 
@@ -58,6 +58,7 @@ pub(super) fn convert(mut endpoint: Endpoint) -> Result<Draft, String> {
     for begin in unknown {
         draft.leave_out(format!("the value of `{begin}…` in its body: a check sends the name"));
     }
+
     draft.set_periods(endpoint.interval, endpoint.client.timeout);
     if endpoint.client.insecure {
         draft.skip_verification();
@@ -71,12 +72,15 @@ pub(super) fn convert(mut endpoint: Endpoint) -> Result<Draft, String> {
         "ip6" => Family::Ipv6,
         _ => Family::Any,
     };
+
     let has_login = endpoint.ssh.values().any(|value| !value.is_empty());
     if spec.kind == Kind::Ssh && !has_login {
-        // Without a login, this status only says that the server has greeted.
+        // Without credentials, status 0 only means that the server sent its SSH banner, so the
+        // condition is redundant.
         endpoint.conditions.retain(|one| !one.trim().eq_ignore_ascii_case("[STATUS] == 0"));
     }
     condition::add_all(&endpoint.conditions, &mut draft);
+
     for (is_left, what) in [
         (endpoint.body.is_some(), "the option `body`"),
         (has_login, "its login"),
@@ -101,7 +105,8 @@ pub(super) fn group_label(group: Option<String>) -> Option<(String, String)> {
     group.map(|group| ("group".to_owned(), slug(&group)))
 }
 
-/// Fills the placeholders of the body. Returns those whose value changes with each check.
+/// Substitutes the static placeholders in the request body. Returns any dynamic placeholders, whose
+/// values change with each check.
 fn fill_body(endpoint: &mut Endpoint) -> Vec<&'static str> {
     let Some(body) = &mut endpoint.body else {
         return Vec::new();

@@ -1,4 +1,4 @@
-//! Chooses the kind of check by the scheme of an endpoint's URL.
+//! Selects the monitor kind from the scheme of an endpoint's URL.
 
 use super::Endpoint;
 use crate::draft::{ANY_STATUS, Draft, unknown_type};
@@ -6,7 +6,8 @@ use hyperverge_protocol::monitor::{Kind, StartTls, Step};
 use serde_json::json;
 use std::mem::take;
 
-/// Converts what depends on the kind of check. Takes the body if that kind can send it.
+/// Creates a draft with the kind-specific settings. Takes `endpoint.body` if the monitor kind can
+/// send a body.
 pub(super) fn check(endpoint: &mut Endpoint) -> Result<Draft, String> {
     let url = endpoint.url.trim().to_owned();
     if let Some(dns) = &endpoint.dns {
@@ -15,9 +16,11 @@ pub(super) fn check(endpoint: &mut Endpoint) -> Result<Draft, String> {
         draft.spec.dns.server = Some(url).filter(|server| !server.is_empty());
         return Ok(draft);
     }
+
     if url.starts_with("${") {
         let mut draft = http(endpoint, &url);
-        // Only HTTP has these conditions without a login.
+        // The scheme is unknown, so infer it from the conditions. Without a login, status and JSON
+        // body conditions only apply to HTTP.
         let is_http = |one: &String| one.contains("[STATUS]") || one.contains("[BODY].");
         if !endpoint.conditions.iter().any(is_http) {
             draft.pause(
@@ -26,6 +29,7 @@ pub(super) fn check(endpoint: &mut Endpoint) -> Result<Draft, String> {
         }
         return Ok(draft);
     }
+
     let (scheme, address) = url.split_once("://").ok_or("its `url` has no scheme")?;
     let scheme = scheme.to_lowercase();
     let url = format!("{scheme}://{address}");
@@ -40,6 +44,7 @@ pub(super) fn check(endpoint: &mut Endpoint) -> Result<Draft, String> {
         "tls" | "starttls" => Draft::new(Kind::Tls, address),
         other => return Err(unknown_type("scheme", other)),
     };
+
     let spec = &mut draft.spec;
     match scheme.as_str() {
         "ws" | "wss" => {
@@ -61,8 +66,9 @@ pub(super) fn check(endpoint: &mut Endpoint) -> Result<Draft, String> {
 
 fn http(endpoint: &mut Endpoint, url: &str) -> Draft {
     let mut draft = Draft::new(Kind::Http, url);
-    // Without a condition for the status, Gatus accepts any.
+    // Gatus accepts any status code unless a condition restricts it.
     draft.spec.expect.status = vec![ANY_STATUS];
+
     let http = &mut draft.spec.http;
     http.method = endpoint.method;
     http.headers = take(&mut endpoint.headers);

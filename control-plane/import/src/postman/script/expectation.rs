@@ -1,4 +1,4 @@
-//! Translates `pm.expect(…)`, `pm.response.to…` and the conditions of the older `tests[…]`.
+//! Translates `pm.expect(…)`, `pm.response.to…` and legacy `tests[…]` assertions.
 
 use super::Reader;
 use super::matcher::{compared, matched};
@@ -10,10 +10,10 @@ use hyperverge_protocol::expression;
 use hyperverge_protocol::monitor::Kind;
 use serde_json::{Value, json};
 
-/// Words of Chai that only make a sentence.
+/// Chai chain words that are skipped because they only make an assertion read like a sentence.
 const FILLERS: &str =
     "also and at be been but deep does has have is of own same still that to which with";
-/// The words of `pm.response.to.be` and of `status("OK")`, each with its statuses.
+/// Maps the names used in `pm.response.to.be.…` and `status("OK")` to inclusive status code ranges.
 const STATUSES: [(&str, u16, u16); 16] = [
     ("ok", 200, 200),
     ("created", 201, 201),
@@ -35,7 +35,7 @@ const STATUSES: [(&str, u16, u16); 16] = [
 
 #[derive(Debug)]
 pub(super) enum Test {
-    /// The allowed ones, in order.
+    /// The allowed status codes, in ascending order.
     Status(Vec<u16>),
     Assertion(String),
     Schema(Value),
@@ -50,7 +50,7 @@ impl Test {
         Self::Assertion(if is_denied { format!("!({source})") } else { source })
     }
 
-    /// `None` for an expression that a monitor would refuse.
+    /// Returns the test, or `None` if its expression or schema would fail monitor validation.
     fn checked(self) -> Option<Self> {
         let is_valid = |source| {
             expression::Expression::parse(source, Kind::Http)
@@ -69,13 +69,13 @@ impl Test {
 }
 
 impl Reader<'_, '_> {
-    /// The condition of `tests["…"] = …`.
+    /// Translates the right-hand side of a legacy `tests["…"] = …` assignment.
     pub(super) fn condition(&mut self, condition: &Expression<'_>) -> Option<Test> {
         let test = match condition {
             Expression::Comparison(mark, sides) => {
                 let (subject, other) = (self.term(&sides[0])?.source(), self.term(&sides[1])?);
                 match other {
-                    // `==` of JavaScript takes 42 and "42" as equal.
+                    // Emulate JavaScript's loose equality, under which `42 == "42"`.
                     Term::Literal(value)
                         if matches!(*mark, "==" | "!=") && plain(&value).parse::<i64>().is_ok() =>
                     {
@@ -130,6 +130,7 @@ impl Reader<'_, '_> {
             },
             _ => return None,
         };
+
         let (mut tests, mut is_denied) = (Vec::new(), false);
         while let Some(part) = words.split_off_first() {
             let Name(word) = part else { return None };
@@ -154,6 +155,7 @@ impl Reader<'_, '_> {
                 }
             }
         }
+
         tests
             .into_iter()
             .map(Test::checked)
@@ -165,7 +167,8 @@ impl Reader<'_, '_> {
         let Expression::Pattern(source, flags) = argument else { return self.term(argument) };
         let flags: String = flags.chars().filter(|flag| "ims".contains(*flag)).collect();
         let flags = if flags.is_empty() { flags } else { format!("(?{flags})") };
-        // These classes have only ASCII in JavaScript.
+        // In JavaScript, `\w` and `\d` only match ASCII, so replace them with explicit ASCII
+        // classes.
         let ascii = |part: &str| {
             part.replace(r"\/", "/").replace(r"\w", "[[:word:]]").replace(r"\d", "[0-9]")
         };
@@ -187,6 +190,7 @@ fn of_response(word: &str, arguments: &[Term], is_denied: bool) -> Option<Test> 
             field(&of, &key.parse::<u32>().map_or_else(|_| json!(key), Value::from))
         })
     };
+
     Some(match (word, arguments) {
         ("status", [Term::Literal(Value::String(reason))]) => named(&reason.replace(' ', ""))?,
         ("status" | "statusCode", [code]) => compared(STATUS, "==", code, is_denied),

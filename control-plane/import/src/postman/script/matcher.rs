@@ -1,10 +1,11 @@
-//! The words of Chai, such as `eql` and `include`, as tests of a value.
+//! Translates Chai matchers, such as `eql` and `include`, to CEL assertions.
 
 use super::expectation::Test;
 use super::term::{BODY, JSON, STATUS, Term, field};
 use serde_json::Value;
 
-/// `mark` is an operator that JavaScript and assertions share.
+/// Builds a test that compares `subject` with `expected`. `operator` must be valid in both
+/// JavaScript and CEL.
 pub(super) fn compared(subject: &str, mark: &str, other: &Term, is_denied: bool) -> Test {
     let number = match other {
         Term::Literal(value) if subject == STATUS => value.as_f64(),
@@ -17,6 +18,7 @@ pub(super) fn compared(subject: &str, mark: &str, other: &Term, is_denied: bool)
             _ => Test::assertion(is_denied, format!("{subject} {mark} {}", other.source())),
         };
     };
+
     Test::status(is_denied, |status| match f64::from(status).total_cmp(&number) {
         std::cmp::Ordering::Less => matches!(mark, "<" | "<=" | "!="),
         std::cmp::Ordering::Equal => matches!(mark, "==" | "<=" | ">="),
@@ -24,14 +26,19 @@ pub(super) fn compared(subject: &str, mark: &str, other: &Term, is_denied: bool)
     })
 }
 
-/// In JavaScript, a missing field differs from every value.
+/// Builds an equality test. A negated test also passes if the field is missing, as it would in
+/// JavaScript.
 fn equality(subject: &str, source: String, is_denied: bool) -> Test {
     let is_field = [JSON, "response.headers"]
         .iter()
         .any(|it| subject.len() > it.len() && subject.starts_with(it));
-    match presence(subject).filter(|_| is_denied && is_field) {
-        Some(is_there) => Test::Assertion(format!("!({is_there} && {source})")),
-        None => Test::assertion(is_denied, source),
+    if is_denied
+        && is_field
+        && let Some(exists) = presence(subject)
+    {
+        Test::Assertion(format!("!({exists} && {source})"))
+    } else {
+        Test::assertion(is_denied, source)
     }
 }
 
@@ -52,6 +59,7 @@ pub(super) fn matched(
     if let Some(mark) = mark {
         return Some(compared(subject, mark, arguments.first()?, is_denied));
     }
+
     let source = match (word, arguments) {
         ("oneOf", [Term::Literal(Value::Array(all))]) if subject == STATUS => {
             return Some(Test::status(is_denied, |status| all.contains(&status.into())));
@@ -100,7 +108,7 @@ pub(super) fn matched(
     Some(Test::assertion(is_denied, source))
 }
 
-/// Whether the field or header that `subject` ends with is there.
+/// Returns a CEL expression that tests whether the last field, header or index in `subject` exists.
 fn presence(subject: &str) -> Option<String> {
     match subject.strip_suffix(']').and_then(|it| it.rsplit_once('[')) {
         Some((of, key)) if key.starts_with('"') => Some(format!("({key} in {of})")),
@@ -109,7 +117,10 @@ fn presence(subject: &str) -> Option<String> {
     }
 }
 
-/// Assertions cannot ask for a type. Each of these is false, or has no value, for the other types.
+/// Returns an expression that tests the type of `subject`.
+///
+/// Assertions have no type operator, so each expression is chosen to be false or an error for all
+/// other types.
 fn of_sort(subject: &str, sort: &str) -> Option<String> {
     Some(match sort.to_lowercase().as_str() {
         "string" => format!("string({subject}) == {subject}"),
@@ -122,7 +133,9 @@ fn of_sort(subject: &str, sort: &str) -> Option<String> {
     })
 }
 
-/// The subject may be a text or a list. The side for the other type has no value, and `||` ignores it.
+/// Builds a containment test for a subject that may be a string or a list.
+///
+/// Both forms are joined with `||`, which ignores the error from the form that doesn't apply.
 fn included(subject: &str, part: &Term, is_denied: bool) -> Option<Test> {
     let (not, text) = (if is_denied { "!" } else { "" }, part.source());
     let (in_text, in_list) =

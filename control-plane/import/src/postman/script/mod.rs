@@ -1,4 +1,5 @@
-//! Reads a script: its tests of the answer, and the variables that it sets. Nothing is run.
+//! Statically analyses a Postman script to extract its response assertions and variable
+//! assignments. Scripts are never executed.
 
 mod expectation;
 mod matcher;
@@ -19,18 +20,18 @@ use syntax::{Expression, Kind, Statement};
 use term::Term;
 use tokens::Token;
 
-/// Characters of a line in the report.
+/// Maximum length of a script excerpt in the import report.
 const SHOWN_CHARS: usize = 50;
 const SETTERS: [&str; 3] = ["set", "setEnvironmentVariable", "setGlobalVariable"];
 
-/// What the scripts of a request ask of its answer.
+/// The response checks and variable captures extracted from a request's scripts.
 #[derive(Debug, Default)]
 pub(super) struct Effects {
-    /// `None` if no test is about the status.
+    /// The allowed status codes, or `None` if no test checks the status.
     statuses: Option<Vec<u16>>,
     pub(super) assertions: Vec<String>,
     pub(super) schema: Option<Value>,
-    /// An expression for each variable that is set from the answer.
+    /// Maps each variable captured from the response to the CEL expression that extracts it.
     pub(super) taken: BTreeMap<String, String>,
 }
 
@@ -45,7 +46,10 @@ impl Effects {
             Test::Status(mut allowed) => {
                 allowed
                     .retain(|status| self.statuses.as_ref().is_none_or(|it| it.contains(status)));
-                self.statuses = Some(Some(allowed).filter(|allowed| !allowed.is_empty())?);
+                if allowed.is_empty() {
+                    return None;
+                }
+                self.statuses = Some(allowed);
             }
             Test::Schema(_) if self.schema.is_some() => return None,
             Test::Schema(schema) => self.schema = Some(schema),
@@ -61,11 +65,12 @@ struct Reader<'a, 'v> {
     variables: &'a mut Variables<'v>,
     effects: &'a mut Effects,
     lost: &'a mut Vec<(String, String)>,
-    /// The script's own variables.
+    /// The script's local variables.
     names: BTreeMap<String, Term>,
 }
 
-/// `lost` gets a line for each statement that is not converted, with the owner of the script.
+/// Analyses a script, updating `variables` and `effects`. Unsupported statements are appended to
+/// `omissions` as `(script owner, description)` pairs.
 pub(super) fn read(
     script: &Script,
     variables: &mut Variables<'_>,
@@ -86,7 +91,10 @@ impl Reader<'_, '_> {
         }
     }
 
-    /// A test under a condition is lost. A value is taken anyway, because later requests need it.
+    /// Converts a statement, returning `None` if it is unsupported.
+    ///
+    /// Tests inside a conditional are unsupported, but variable captures are kept because later
+    /// requests depend on them.
     fn statement(&mut self, kind: &Kind<'_>, is_conditional: bool) -> Option<()> {
         let can_test = self.script.is_test && !is_conditional;
         let tests = match kind {
@@ -121,7 +129,13 @@ impl Reader<'_, '_> {
             },
             Kind::Expression(_) | Kind::Other => return None,
         };
-        tests.into_iter().try_for_each(|test| can_test.then(|| self.effects.add(test))?)
+        for test in tests {
+            if !can_test {
+                return None;
+            }
+            self.effects.add(test)?;
+        }
+        Some(())
     }
 
     fn set(&mut self, arguments: &[Expression<'_>]) -> Option<()> {
@@ -139,7 +153,7 @@ impl Reader<'_, '_> {
         Some(())
     }
 
-    /// Reports a statement, and forgets the variables that it may set.
+    /// Reports an unsupported statement, and marks any variables that it may set as unknown.
     fn lose(&mut self, Statement { tokens, .. }: &Statement<'_>) {
         for window in tokens.windows(3) {
             if let [Token::Name(setter), Token::Mark("("), Token::Literal(Value::String(name))] =
@@ -149,8 +163,10 @@ impl Reader<'_, '_> {
                 self.variables.set(name, Variable::Unknown);
             }
         }
+
         let Some(first) = tokens.first() else { return };
-        // The texts of a script may be secrets.
+        // Cut the excerpt at the first string literal, which could be a secret. Test names are safe
+        // to include.
         let is_named = first.token == Token::Name("tests");
         let start = first
             .rest

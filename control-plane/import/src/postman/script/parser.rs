@@ -1,10 +1,10 @@
-//! Parses one statement.
+//! A recursive descent parser for a single JavaScript statement.
 
 use super::syntax::{Expression, Kind, Part, Statement, statements};
 use super::tokens::{Placed, Token};
 use serde_json::{Map, Value};
 
-/// The most nested brackets.
+/// Maximum nesting depth of brackets.
 const DEPTH: usize = 40;
 const COMPARISONS: [&str; 8] = ["===", "!==", "==", "!=", "<", "<=", ">", ">="];
 
@@ -18,13 +18,14 @@ impl<'a> Parser<'a> {
         self.tokens.split_off_first().map(|placed| &placed.token)
     }
 
-    /// Takes the next token if it is this name or mark.
+    /// Consumes the next token and returns `true` if it is the given identifier or punctuation.
     fn takes(&mut self, word: &str) -> bool {
-        let is_next = matches!(self.tokens.first().map(|it| &it.token), Some(Token::Name(it) | Token::Mark(it)) if *it == word);
+        let is_next = matches!(self.tokens.first().map(|spanned| &spanned.token), Some(Token::Name(text) | Token::Mark(text)) if *text == word);
         is_next && self.next().is_some()
     }
 
-    /// The tokens up to the partner of a bracket that was just taken.
+    /// Consumes tokens up to the matching closing bracket, and returns a parser for the enclosed
+    /// tokens. The opening bracket must already have been consumed.
     fn enclosed(&mut self) -> Option<Self> {
         let mut open = 1_usize;
         let end = self.tokens.iter().position(|placed| {
@@ -49,6 +50,7 @@ impl<'a> Parser<'a> {
             self.tokens = if is_try { &[] } else { self.tokens };
             return Some(Kind::Conditional(block));
         }
+
         let _is_declared = self.takes("var") || self.takes("let") || self.takes("const");
         match self.expression()? {
             Expression::Chain(left) if self.takes("=") => {
@@ -66,12 +68,14 @@ impl<'a> Parser<'a> {
         }
     }
 
-    /// Reads what `item` finds between commas, up to the partner of a bracket.
+    /// Parses a comma-separated list up to the matching closing bracket.
     fn list<T>(&mut self, item: fn(&mut Self) -> Option<T>) -> Option<Vec<T>> {
         let (mut inside, mut items) = (self.enclosed()?, Vec::new());
         while !inside.tokens.is_empty() {
             items.push(item(&mut inside)?);
-            (inside.takes(",") || inside.tokens.is_empty()).then_some(())?;
+            if !inside.takes(",") && !inside.tokens.is_empty() {
+                return None;
+            }
         }
         Some(items)
     }

@@ -1,4 +1,5 @@
-//! Parses the part of JavaScript that usual tests have. Any other statement is skipped as a whole.
+//! Parses the subset of JavaScript used in typical Postman tests. Unsupported statements are
+//! skipped entirely.
 
 use super::parser::Parser;
 use super::tokens::{Placed, Token};
@@ -13,9 +14,9 @@ pub(super) struct Statement<'a> {
 #[derive(Debug)]
 pub(super) enum Kind<'a> {
     Expression(Expression<'a>),
-    /// Also a declaration.
+    /// An assignment or a variable declaration.
     Assignment(Vec<Part<'a>>, Expression<'a>),
-    /// The block of an `if` without `else`, or of a `try`.
+    /// The body of a `try`, or of an `if` that has no `else`.
     Conditional(Vec<Statement<'a>>),
     Other,
 }
@@ -24,7 +25,7 @@ pub(super) enum Kind<'a> {
 pub(super) enum Expression<'a> {
     Literal(Value),
     Pattern(&'a str, &'a str),
-    /// Such as `pm.response.json().items[0]`.
+    /// A chain of member accesses, calls and indexing, such as `pm.response.json().items[0]`.
     Chain(Vec<Part<'a>>),
     Comparison(&'a str, Box<[Self; 2]>),
     /// A function without parameters.
@@ -46,15 +47,21 @@ pub(super) fn statements<'a>(mut tokens: &'a [Placed<'a>], depth: usize) -> Vec<
             .split_last()
             .filter(|(last, _)| last.token == Token::Mark(";"))
             .map_or(own, |(_, it)| it);
+
         let mut parser = Parser { tokens: own, depth };
         let kind = parser.statement().filter(|_| parser.tokens.is_empty()).unwrap_or(Kind::Other);
-        all.extend((!own.is_empty()).then_some(Statement { tokens: own, kind }));
+        if !own.is_empty() {
+            all.push(Statement { tokens: own, kind });
+        }
         tokens = rest;
     }
     all
 }
 
-/// A statement ends at a semicolon, or where a line begins with a name after a whole value.
+/// Returns the number of tokens in the first statement.
+///
+/// A statement ends at a semicolon, or when a complete value is followed by a line that starts with
+/// an identifier.
 fn statement_length(tokens: &[Placed<'_>]) -> usize {
     let mut open = 0_usize;
     for (at, Placed { token, line, .. }) in tokens.iter().enumerate() {
@@ -64,6 +71,7 @@ fn statement_length(tokens: &[Placed<'_>]) -> usize {
             Token::Mark(";") if open == 0 => return at + 1,
             _ => {}
         }
+
         let is_whole = !matches!(token, Token::Mark(mark) if !matches!(*mark, ")" | "]" | "}"));
         let begins = |next: &Placed<'_>| matches!(next.token, Token::Name(name) if !matches!(name, "else" | "catch" | "finally"));
         let is_head = *token == Token::Mark(")")

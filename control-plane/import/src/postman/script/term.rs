@@ -1,4 +1,4 @@
-//! Translates a value of a script to an expression of a check.
+//! Translates values in a Postman script into CEL expressions.
 
 use super::Reader;
 use super::syntax::Part::{Call, Index, Name};
@@ -15,7 +15,7 @@ const TIME: &str = "phases.total";
 #[derive(Debug, Clone)]
 pub(super) enum Term {
     Literal(Value),
-    /// An expression that reads the answer.
+    /// A CEL expression that reads from the response.
     Read(String),
 }
 
@@ -28,7 +28,7 @@ impl Term {
     }
 }
 
-/// The field or element `key` of the value `of`.
+/// Returns an expression that accesses the field or element `key` of `base`.
 pub(super) fn field(of: &str, key: &Value) -> String {
     const RESERVED: &str = "as break const continue else false for function if import in let loop \
         namespace null package return true var void while";
@@ -37,6 +37,7 @@ pub(super) fn field(of: &str, key: &Value) -> String {
             && name.chars().all(|c| c.is_ascii_alphanumeric() || c == '_')
             && !RESERVED.split(' ').any(|word| word == *name)
     };
+
     key.as_str()
         .filter(is_plain)
         .map_or_else(|| format!("{of}[{key}]"), |name| format!("{of}.{name}"))
@@ -66,12 +67,14 @@ impl Reader<'_, '_> {
                 Index(Expression::Literal(key)) => field(of, key),
                 Index(_) | Call(_) => return None,
             });
-            (term.source().len() <= ASSERTION_BYTES).then_some(())?;
+            if term.source().len() > ASSERTION_BYTES {
+                return None;
+            }
         }
         Some(term)
     }
 
-    /// The value with which a chain begins, and the parts after it.
+    /// Translates the start of a chain, and returns the resulting term and the remaining segments.
     fn start<'p, 's>(&mut self, parts: &'p [Part<'s>]) -> Option<(Term, &'p [Part<'s>])> {
         let read = |source: &str| Term::Read(source.to_owned());
         Some(match parts {
@@ -116,6 +119,7 @@ impl Reader<'_, '_> {
         if let Some(source) = self.effects.taken.get(name) {
             return Some(Term::Read(source.clone()));
         }
+
         match self.variables.get(name)? {
             Variable::Known(Value::String(text))
                 if text.contains("{{") || text.starts_with("${") =>

@@ -2,7 +2,7 @@
 
 use serde_json::Value;
 
-/// Longer marks come first.
+/// Multi-character operators, sorted so that the longest match is found first.
 const MARKS: [&str; 11] = ["===", "!==", "==", "!=", "<=", ">=", "=>", "&&", "||", "?.", "+="];
 
 #[derive(Debug, Clone, PartialEq)]
@@ -12,15 +12,16 @@ pub(super) enum Token<'a> {
     Literal(Value),
     /// A regular expression with its flags.
     Pattern(&'a str, &'a str),
-    /// Such as a template with an expression.
+    /// An unsupported token, such as a template literal with an embedded expression.
     Other,
 }
 
-/// A token and where it begins.
+/// A token and its position in the source.
 #[derive(Debug)]
 pub(super) struct Placed<'a> {
     pub(super) token: Token<'a>,
     pub(super) line: usize,
+    /// The source text from the start of the token onwards.
     pub(super) rest: &'a str,
 }
 
@@ -30,6 +31,7 @@ pub(super) fn of(source: &str) -> Vec<Placed<'_>> {
         let run = |is_part: fn(char) -> bool| rest.find(|c| !is_part(c)).unwrap_or(rest.len());
         let after_value =
             !matches!(tokens.last().map(|it| &it.token), Some(Token::Mark("(" | "," | "=")));
+
         let (token, length) = match first {
             _ if first.is_whitespace() => (None, first.len_utf8()),
             _ if rest.starts_with("//") => (None, run(|c| c != '\n')),
@@ -66,6 +68,7 @@ pub(super) fn of(source: &str) -> Vec<Placed<'_>> {
                 (Some(Token::Mark(&rest[..length])), length)
             }
         };
+
         tokens.extend(token.map(|token| Placed { token, line, rest }));
         line += rest[..length].matches('\n').count();
         rest = &rest[length..];
@@ -73,7 +76,7 @@ pub(super) fn of(source: &str) -> Vec<Placed<'_>> {
     tokens
 }
 
-/// The position of the `quote` that ends the text at the beginning of `source`.
+/// Returns the byte offset of the `quote` that closes the literal at the start of `source`.
 fn closing(source: &str, quote: char) -> usize {
     let mut is_escaped = false;
     let ends = |(_, c): &(usize, char)| {
@@ -84,11 +87,13 @@ fn closing(source: &str, quote: char) -> usize {
     source.char_indices().skip(1).find(ends).map_or(source.len(), |(at, _)| at)
 }
 
-/// JSON has the usual escapes of JavaScript, but only one kind of quotes.
+/// Parses a string literal by converting it to JSON, which supports the common JavaScript escapes
+/// but only double quotes.
 fn text(inside: &str, quote: char) -> Token<'static> {
     if quote == '`' && inside.contains("${") {
         return Token::Other;
     }
+
     let (mut json, mut chars) = (String::from('"'), inside.chars());
     while let Some(c) = chars.next() {
         match (c, if c == '\\' { chars.next() } else { None }) {
