@@ -1,7 +1,7 @@
-//! Embeds the built console.
+//! Embeds the compiled web console in the binary.
 //!
-//! Without `console/dist`, the control plane says how to build it. `HYPERVERGE_CONSOLE=required` refuses
-//! to go on then, for packages and images.
+//! If `console/dist` is missing, the control plane shows build instructions instead. Packages and
+//! images set `HYPERVERGE_CONSOLE=required` to make that a build error.
 
 mod embed;
 
@@ -15,9 +15,11 @@ const DIST: &str = "console/dist";
 fn main() -> io::Result<()> {
     let package = PathBuf::from(env::var("CARGO_MANIFEST_DIR").map_err(io::Error::other)?);
     let dist = package.join(DIST);
-    // Cargo takes a missing path for a changed one, and would build the control plane on every call.
+    // Only watch a path that exists. Cargo treats a missing path as changed, and would rebuild the
+    // control plane every time.
     println!("cargo::rerun-if-changed={}", if dist.is_dir() { DIST } else { CONSOLE });
     println!("cargo::rerun-if-env-changed=HYPERVERGE_CONSOLE");
+
     let files = if dist.join("index.html").is_file() { list(&dist)? } else { Vec::new() };
     if files.is_empty() && env::var("HYPERVERGE_CONSOLE").is_ok_and(|value| value == "required") {
         println!("cargo::error=the console is not built; run scripts/console");

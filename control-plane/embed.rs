@@ -1,10 +1,11 @@
-//! For build scripts: embeds the files of a folder, as a list of names and contents.
+//! Build script helper that embeds a directory as a list of file names and contents.
 
 use std::fmt::Write;
 use std::path::{Path, PathBuf};
 use std::{env, fs, io};
 
-/// Writes `NAME.rs`: a slice with each file's path below `root`, and its content by the macro `include`.
+/// Generates `{name}.rs`, containing a slice of each file's path relative to `root` and its
+/// contents, loaded with `include_macro`.
 pub(crate) fn embed(name: &str, include: &str, root: &Path, files: &[PathBuf]) -> io::Result<()> {
     let mut code = String::from("&[");
     for file in files {
@@ -17,7 +18,7 @@ pub(crate) fn embed(name: &str, include: &str, root: &Path, files: &[PathBuf]) -
     fs::write(out.join(format!("{name}.rs")), code)
 }
 
-/// All files below `folder`, sorted.
+/// Lists the files in `dir` recursively, in sorted order.
 pub(crate) fn list(folder: &Path) -> io::Result<Vec<PathBuf>> {
     let mut files = Vec::new();
     for entry in fs::read_dir(folder)? {

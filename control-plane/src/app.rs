@@ -1,11 +1,11 @@
-//! Starts the process from its settings, and stops it.
+//! Process startup and shutdown.
 //!
-//! Start: database, keys, listeners, then the tasks of this process's roles. If a task ends by
-//! itself, the process exits, because a restart is better than a control plane that only seems to
-//! work.
+//! Startup opens the database, loads the keys, binds the listeners and then spawns the tasks for
+//! the configured roles. If any task exits unexpectedly, the process exits too, because a restart
+//! is better than a control plane that only appears to work.
 //!
-//! Stop: new connections are refused, commits under way are finished and acknowledged, and sessions
-//! get the reason. Leases are released. All of this takes at most [`limits::SHUTDOWN`].
+//! Shutdown stops accepting connections, finishes and acknowledges in-flight commits, sends each
+//! session the reason for closing, and releases leases. It takes at most [`limits::SHUTDOWN`].
 
 mod collector;
 mod database;
@@ -40,8 +40,8 @@ use tokio::signal::unix::{Signal, SignalKind, signal};
 use tokio::sync::watch;
 use tokio_util::sync::CancellationToken;
 
-/// Runs until `stop`, which the caller connects to signals. Each signal of `hangups` reloads the
-/// configuration.
+/// Runs the control plane until `stop` is cancelled, normally by the caller's signal handler.
+/// Reloads the configuration whenever `hangups` fires.
 pub fn serve(
     configured: Configured,
     roles: Roles,
@@ -49,15 +49,18 @@ pub fn serve(
     stop: CancellationToken,
 ) -> LocalBoxFuture<'static, anyhow::Result<()>> {
     Box::pin(async move {
-        // With this handler, a write beyond the limit for file sizes fails. Without it, the process
-        // would be killed.
+        // Handle SIGXFSZ so that exceeding the file size limit fails the write instead of killing
+        // the process.
         let _size_limit = signal(SignalKind::from_raw(libc::SIGXFSZ))?;
+
         let opened = database::open(configured.settings.database.url.expose(), &stop).await;
         let Some(store) = opened.context("database.url")? else { return Ok(()) };
         store.follow_login(database::url_source(configured.source.clone()));
+
         let mut app = App::start(configured, store, &roles, hangups).await?;
         let mut tasks = Tasks::new(stop.clone());
         app.spawn(&roles, &mut tasks).await?;
+
         let early = tasks.first_to_end().await;
         app.readiness.stop();
         stop.cancel();
@@ -71,6 +74,7 @@ pub fn serve(
         })
         .await;
         tokio::join!(app.shared.store.close(), collector::stop(app.shared.clone()));
+
         match (early, finished) {
             (Some(name), _) => bail!("the {name} task stopped unexpectedly"),
             (None, Err(_)) => {
@@ -115,10 +119,12 @@ impl App {
         let keys = keys::open(&settings, roles.signs_assignments(), absent)?;
         let keys = known_keys::after_rotation(&store, &settings, keys).await?;
         known_keys::require_known(&store, &keys).await?;
+
         let sealed = sealing::seal_stored(&store, &keys).await?;
         if sealed > 0 {
             info!(rows = sealed, "stored secrets are encrypted");
         }
+
         let has_upkeep = store.can_overwrite_unused().await?;
         if has_upkeep {
             upkeep::begin(&store).await;
@@ -127,6 +133,7 @@ impl App {
         if let Some(advice) = startup::advice_on_build(lacks_console, !has_upkeep) {
             info!("{advice}");
         }
+
         let listen = match sources.is_set("server.listen") {
             true => settings.server.listen.clone(),
             false => with_port(&settings.server.listen, roles.default_port()),
@@ -134,6 +141,7 @@ impl App {
         let listener =
             TcpListener::bind(&listen).await.with_context(|| format!("server.listen: {listen}"))?;
         let server = listener.local_addr().context("server.listen")?;
+
         let link = match roles.has(Role::Gateway) {
             true => Some(bind(&settings.link.listen, &keys)?),
             false => None,
@@ -142,6 +150,7 @@ impl App {
         if let Some(address) = link_address {
             info!(%address, "the link listens");
         }
+
         let bound = Bound { server, link: link_address };
         let readiness = Arc::new(Readiness::new(roles));
         let live = bound.complete(settings.clone(), &sources);
@@ -149,6 +158,7 @@ impl App {
         shared.change_roots(roots.with_host_store());
         collector::start(&shared);
         shared.metrics.describe_process(&roles.words());
+
         info!(
             address = %server,
             roles = roles.words().join(","),
@@ -164,8 +174,10 @@ impl App {
         let (has_upkeep, stop) = (self.has_upkeep, tasks.stop.clone());
         let process = Process { shared: shared.clone(), roles: roles.clone(), has_upkeep, stop };
         tasks.spawn_periodic(&process, None);
+
         if roles.has(Role::Api) {
-            // Jobs must not be judged before this absence is stored. The task logs a failure.
+            // Record the API's downtime before any heartbeat monitor is evaluated. Errors are
+            // ignored here because the periodic task logs them.
             presence::round(shared, shared.run).await.ok();
         }
         tasks.spawn_periodic(&process, Some(Role::Api));
@@ -173,6 +185,7 @@ impl App {
             one_host::invite_owner(shared, &host).await?;
             tasks.spawn("setup", one_host::enrol_agent(shared.clone(), host, tasks.stop.clone()));
         }
+
         let mut entrance = None;
         if let Some(endpoint) = self.link.take() {
             let (ingest, ingesting) = ingest::ingest(shared.clone(), tasks.stop.clone());
@@ -181,6 +194,7 @@ impl App {
             entrance = Some(gateway.entrance());
             tasks.spawn("gateway", gateway.run(tasks.stop.clone()));
         }
+
         if let (Some(listener), Some(reload)) = (self.listener.take(), self.reload.take()) {
             let tls = watch::Sender::new(reload.certificate.as_ref().map(Certificate::acceptor));
             let router = routes::router(shared, roles, self.readiness.clone(), entrance);
@@ -188,9 +202,11 @@ impl App {
             tasks.spawn("server", serving);
             tasks.spawn("reload", reload.run(shared.clone(), tls, tasks.stop.clone()));
         }
+
         let (readiness, store, stop) =
             (self.readiness.clone(), shared.store.clone(), tasks.stop.clone());
         tasks.spawn("health", async move { readiness.stuck.watch(&store, stop).await });
+
         if roles.has(Role::Notifier) {
             let delivering = notify::run(shared.clone(), tasks.stop.clone());
             tasks.spawn("delivery", async {
@@ -199,13 +215,14 @@ impl App {
                 }
             });
         }
+
         tasks.spawn_periodic(&process, Some(Role::Notifier));
         tasks.spawn_periodic(&process, Some(Role::Scheduler));
         Ok(())
     }
 }
 
-/// Passes batches from the gateway to ingest.
+/// Returns the callback that the gateway uses to submit batches for ingest.
 fn submit(ingest: IngestHandle) -> Submit {
     Arc::new(move |source, envelope| {
         let ingest = ingest.clone();

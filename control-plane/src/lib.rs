@@ -1,6 +1,11 @@
-//! The program of the control plane: it starts the roles, serves HTTP, and has the commands.
+//! The control plane process, which starts the configured roles, serves HTTP and implements the
+//! administrative commands.
 //!
-//! ARCHITECTURE.md shows the libraries below it.
+//! Start with `app`, which handles startup and shutdown. `startup` validates the configuration,
+//! `reload` applies changes to it, and `server` is the HTTP server. `backup`, `rotation`,
+//! `recovery`, `tenants` and `generation` implement the commands.
+//!
+//! ARCHITECTURE.md describes the crates that this one depends on.
 
 pub mod app;
 pub mod backup;

@@ -1,4 +1,4 @@
-//! The limits of the server and the commands.
+//! Limits and timeouts for the HTTP server and the administrative commands.
 
 pub use hyperverge_control_api::limits::*;
 pub use hyperverge_control_gateway::limits::*;
@@ -8,57 +8,60 @@ use std::time::Duration;
 
 /// How long `/ready` waits for the database.
 pub const READY_PROBE: Duration = Duration::from_secs(2);
-/// How long it waits if a bulk request is writing to SQLite. It then repeats its last answer.
+/// How long `/ready` waits while a bulk request is writing to SQLite, before returning its previous
+/// result.
 pub const READY_BEHIND_BULK: Duration = Duration::from_millis(250);
-/// How often a new installation on one host checks whether its owner has registered.
+/// How often a new single-host installation checks whether its owner has registered.
 pub const OWNER_LOOK: Duration = Duration::from_millis(500);
 /// How often a process checks whether it needs a restart.
 pub const STUCK_CHECK: Duration = Duration::from_secs(10);
-/// How long the database must refuse this process's writes before a restart is considered.
+/// How long database writes must keep failing before the process considers a restart.
 pub const STUCK_AFTER: Duration = Duration::from_secs(300);
-/// The first and the longest pause while a starting process waits for PostgreSQL.
+/// Initial and maximum backoff when waiting for PostgreSQL at startup.
 pub const DATABASE_WAIT: (Duration, Duration) =
     (Duration::from_millis(250), Duration::from_secs(5));
-/// Bytes that are drained from a refused request's body, so that its client gets the answer.
+/// Maximum number of bytes drained from a rejected request's body so that the client can read the
+/// response.
 pub const BODY_REST_BYTES: usize = 2 * APPLY_BYTES as usize;
-/// The timeout for draining that body.
+/// Timeout for draining a rejected request's body.
 pub const BODY_REST: Duration = Duration::from_secs(15);
-/// Connections on the tcp listener.
+/// Maximum number of concurrent connections to the TCP listener.
 pub const HTTP_CONNECTIONS: usize = 4_096;
-/// The buffer of one HTTP/1 connection, bytes. The head of a request must fit into it.
+/// Buffer size of an HTTP/1 connection, which also limits the size of the request head.
 pub const HTTP_BUFFER_BYTES: usize = 64 * 1024;
-/// How long a client may take for a TLS handshake or the head of a request, and how long it
-/// may leave an answer unread.
+/// How long a client may take to complete a TLS handshake, send the request head or resume reading
+/// a response.
 pub const HTTP_IDLE: Duration = Duration::from_secs(15);
-/// How long a connection may be idle between two requests. Load balancers keep theirs for 60 s.
+/// How long a connection may be idle between requests. This exceeds the 60 seconds that load
+/// balancers use.
 pub const HTTP_KEPT_ALIVE: Duration = Duration::from_secs(75);
-/// The same while the process stops.
+/// How long a connection may be idle during shutdown.
 pub const HTTP_FAREWELL: Duration = Duration::from_secs(1);
 /// How often the server checks its certificate files for changes.
 pub const CERTIFICATE_LOOK: Duration = Duration::from_secs(60);
-/// Bytes of a certificate's file that are compared to notice a new one.
+/// Maximum number of bytes read from a certificate file to detect changes.
 pub const CERTIFICATE_BYTES: u64 = 1024 * 1024;
-/// The shortest and longest passphrase of a backup.
+/// Minimum length of a backup passphrase, in characters.
 pub const PASSPHRASE_MIN_CHARS: usize = 12;
-/// See [`PASSPHRASE_MIN_CHARS`].
+/// Maximum length of a backup passphrase, in bytes.
 pub const PASSPHRASE_MAX_BYTES: usize = 1_024;
 /// Free disk space that a backup needs in addition to its data.
 pub const BACKUP_SPARE_BYTES: u64 = 1024 * 1024;
-/// Notifications that `restore` prints one by one.
+/// Maximum number of unsent notifications that `restore` lists individually.
 pub const UNSENT_PRINTED: i64 = 200;
-/// How long a PostgreSQL server may take to notice that a control plane has gone.
+/// How long to wait for PostgreSQL to close the sessions of a control plane that has exited.
 pub const SESSIONS_END: Duration = Duration::from_secs(5);
 
-/// The size of the plan's file. A monitor in five regions takes about 300 bytes.
+/// Maximum size of a `generate-past` plan file. A monitor with five regions needs about 300 bytes.
 pub const PAST_PLAN_BYTES: u64 = 16 * 1024 * 1024;
 
-/// How long a command waits for the running processes to follow a change.
+/// How long a command waits for running processes to pick up a key change.
 pub const KEYS_FOLLOWED: Duration = Duration::from_secs(10);
 /// How long `check-config` waits for the database.
 pub const KEYS_CHECK: Duration = Duration::from_secs(5);
 
-/// How often `migrate-to` shows its progress within a table.
+/// How often `migrate-to` reports progress while copying a table.
 pub const COPY_PROGRESS: Duration = Duration::from_secs(2);
 
-/// How often stored checks are turned into spans.
+/// How often stored checks are exported as OpenTelemetry spans.
 pub const SPAN_ROUND: Duration = Duration::from_secs(1);

@@ -1,4 +1,7 @@
-//! `hyperverge-control-plane`: the command line.
+//! Entry point of the `hyperverge-control-plane` binary.
+//!
+//! Parses the command line, installs signal handlers and calls into the library crate. Start with
+//! `run`, which dispatches the subcommands.
 
 mod people_command;
 
@@ -20,14 +23,15 @@ use std::process::ExitCode;
 use tokio::signal::unix::{Signal, SignalKind, signal};
 use tokio_util::sync::CancellationToken;
 
-/// With the allocator of glibc, a quarter of the time in a large outage goes to allocations.
+/// Uses mimalloc, because glibc's allocator takes a quarter of the processing time during a large
+/// outage.
 #[global_allocator]
 static ALLOCATOR: mimalloc::MiMalloc = mimalloc::MiMalloc;
 
-/// The exit code after a second signal, as shells count a death by SIGINT.
+/// Exit code after a second signal, following the shell convention for termination by SIGINT.
 const KILLED: i32 = 130;
 
-/// The control plane of HyperVerge.
+/// The HyperVerge control plane.
 #[derive(Debug, Parser)]
 #[command(version, about)]
 struct Cli {
@@ -37,71 +41,72 @@ struct Cli {
 
 #[derive(Debug, Subcommand)]
 enum Command {
-    /// Run until stopped. A first signal stops cleanly, a second one at once.
+    /// Run the control plane. The first signal shuts it down gracefully, and a second exits
+    /// immediately.
     Serve {
         #[command(flatten)]
         source: SettingsArgs,
-        /// The roles of this process. By default all of them.
+        /// The roles to run in this process. Defaults to all roles.
         #[arg(long, value_delimiter = ',', value_name = "ROLE")]
         roles: Vec<Role>,
     },
-    /// Say whether the configuration is good, without starting.
+    /// Validate the configuration without starting the control plane.
     CheckConfig {
         #[command(flatten)]
         source: SettingsArgs,
-        /// The roles that `serve` will have. By default all of them.
+        /// The roles to validate the configuration for. Defaults to all roles.
         #[arg(long, value_delimiter = ',', value_name = "ROLE")]
         roles: Vec<Role>,
     },
-    /// Print the OpenAPI document of the API.
+    /// Print the OpenAPI specification.
     Openapi,
     /// Print all metrics as a table.
     Metrics,
-    /// Write the manual pages into a folder.
+    /// Write the man pages to a directory.
     #[command(hide = true)]
     Man { folder: PathBuf },
-    /// Convert one upload for a control plane that runs.
+    /// Convert an uploaded file on behalf of a running control plane.
     #[command(hide = true)]
     ConvertUpload,
-    /// Give the monitors of a new installation a made-up past, for the demo and for benchmarks.
+    /// Generate synthetic monitor history in a new installation, for demos and benchmarks.
     #[command(hide = true)]
     GeneratePast {
         #[command(flatten)]
         source: SettingsArgs,
-        /// A JSON file that describes the past.
+        /// A JSON file describing the history to generate.
         plan: PathBuf,
-        /// Also write each check with its exact duration into this new CSV file.
+        /// Also write each check and its exact response time to a new CSV file.
         #[arg(long, value_name = "FILE")]
         checks: Option<PathBuf>,
     },
-    /// Back up the database and the keys, while the control plane runs.
+    /// Back up the database and keys. The control plane can keep running.
     Backup(commands::BackupArgs),
     /// Restore a backup. Stop the control plane first.
     Restore(commands::RestoreArgs),
     /// Copy the whole installation from SQLite into PostgreSQL. Stop the control plane first.
     MigrateTo(backup::MigrateArgs),
-    /// Encrypt all stored credentials with a new key. Stop every control plane first: the
-    /// command refuses while one runs.
+    /// Re-encrypt all stored credentials with a new key. Stop all control plane instances first, or
+    /// the command will fail.
     RotateWrappingKey {
         #[command(flatten)]
         source: SettingsArgs,
     },
-    /// Show, rotate and retire the keys of this installation, or replace lost ones.
+    /// Show, rotate or retire the installation's keys, or replace lost keys.
     Keys {
         #[command(subcommand)]
         command: rotation::KeysCommand,
     },
-    /// Manage the organisations of this installation.
+    /// Manage organisations.
     Organisation {
         #[command(subcommand)]
         command: OrganisationCommand,
     },
-    /// Recover an account, or link it to the sign-in provider, when no admin can.
+    /// Recover an account or link it to the SSO provider, when no admin is able to.
     People {
         #[command(subcommand)]
         command: people_command::PeopleCommand,
     },
-    /// Say whether the control plane on this host is ready, by exit code.
+    /// Check whether the local control plane is ready, and report the result in the exit code.
     Healthcheck {
         #[command(flatten)]
         source: SettingsArgs,
@@ -110,8 +115,8 @@ enum Command {
 
 #[derive(Debug, Subcommand)]
 enum OrganisationCommand {
-    /// Create an organisation and its owner. Reads the password from standard input. At a terminal,
-    /// creates one and prints it once.
+    /// Create an organisation and its owner. The password is read from standard input, or generated
+    /// and printed once if standard input is a terminal.
     Create {
         #[command(flatten)]
         source: SettingsArgs,
@@ -124,7 +129,8 @@ enum OrganisationCommand {
 
 fn main() -> ExitCode {
     let done = match Cli::parse().command {
-        // The stacks of a runtime's threads would count for its limit of memory.
+        // Don't start a runtime, because its thread stacks would count towards the converter's
+        // memory limit.
         Command::ConvertUpload => api::convert_upload().map_err(anyhow::Error::from),
         command => run(command),
     };
@@ -137,7 +143,7 @@ fn complain(error: &anyhow::Error) -> ExitCode {
     ExitCode::FAILURE
 }
 
-/// Unlike `print!`, it does not panic when standard output is closed or full.
+/// Writes to standard output. Unlike `print!`, this doesn't panic if the output is closed or full.
 fn print(text: &str) -> anyhow::Result<()> {
     let mut out = std::io::stdout();
     out.write_all(text.as_bytes()).and_then(|()| out.flush()).context("standard output")
@@ -176,7 +182,7 @@ async fn run(command: Command) -> anyhow::Result<()> {
 }
 
 async fn serve(source: &SettingsArgs, roles: &[Role]) -> anyhow::Result<()> {
-    // First of all, because SIGHUP ends a process that does not listen for it.
+    // Register this handler first, because SIGHUP terminates a process that doesn't handle it.
     let hangups = signal(SignalKind::hangup())?;
     let roles = Roles::new(roles);
     let configured = startup::examine(source.source()?, &roles).map_err(|error| {
@@ -184,10 +190,12 @@ async fn serve(source: &SettingsArgs, roles: &[Role]) -> anyhow::Result<()> {
             "`hyperverge-control-plane check-config` checks the configuration without a start";
         anyhow::anyhow!("{}\n{check}", telemetry::chain(&error))
     })?;
+
     let _logging = telemetry::install(&configured.settings.log)?;
     if rustls::crypto::ring::default_provider().install_default().is_err() {
         anyhow::bail!("another TLS provider is installed already");
     }
+
     let stop = CancellationToken::new();
     let terminate = signal(SignalKind::terminate())?;
     let interrupt = signal(SignalKind::interrupt())?;
@@ -202,6 +210,7 @@ async fn on_signals(mut terminate: Signal, mut interrupt: Signal, stop: Cancella
     let signal = next().await;
     info!(signal, "stopping; another signal stops at once");
     stop.cancel();
+
     let signal = next().await;
     warn!(signal, "stopping at once");
     hyperverge_logging::finish();
@@ -219,8 +228,8 @@ async fn check_config(source: &SettingsArgs, roles: &[Role]) -> anyhow::Result<(
 }
 
 async fn healthcheck(source: &SettingsArgs) -> anyhow::Result<()> {
-    // An error elsewhere in the file says nothing about the process that runs.
-    // A probe needs no secret, and must work while a secret manager is away.
+    // Ignore errors in other settings, since they don't affect the running process. Don't resolve
+    // secrets either, because the probe must work while a secret manager is unreachable.
     let server = source.source()?.read(&|_, _| Ok(String::new()))?.settings.server;
     let listen = server.listen.parse().context("server.listen")?;
     Ok(server::probe(listen, !server.tls_cert.is_empty()).await?)
@@ -241,6 +250,7 @@ async fn organisation(command: OrganisationCommand) -> anyhow::Result<()> {
     let store = Store::open(settings.database.url.expose()).await.context("database.url")?;
     let id = tenants::create(&store, &name, &owner_email, password.clone()).await?;
     store.close().await;
+
     print(&format!("organisation {id}\n"))?;
     if made {
         print(&format!("password of {owner_email}, shown only now: {password}\n"))?;
@@ -248,7 +258,8 @@ async fn organisation(command: OrganisationCommand) -> anyhow::Result<()> {
     Ok(())
 }
 
-/// Without its configuration, a command would create an empty database at the default path.
+/// Opens the database, failing if the SQLite file doesn't exist. This stops a command run without
+/// its configuration from creating an empty database at the default path.
 async fn open_existing(settings: &Settings) -> anyhow::Result<Store> {
     if let Some(file) = settings.sqlite_file().filter(|file| !file.exists()) {
         anyhow::bail!(
@@ -259,7 +270,8 @@ async fn open_existing(settings: &Settings) -> anyhow::Result<Store> {
     Store::open(settings.database.url.expose()).await.context("database.url")
 }
 
-/// A password from standard input, or a new one; whether it was made here.
+/// Reads a password from standard input, or generates one in a terminal. Also returns whether the
+/// password was generated.
 fn password() -> anyhow::Result<(String, bool)> {
     let input = std::io::stdin();
     if input.is_terminal() {

@@ -1,4 +1,4 @@
-//! The commands `people recover` and `people link`.
+//! The `people recover` and `people link` commands.
 
 use super::{open_existing, password, print};
 use clap::Subcommand;
@@ -8,19 +8,19 @@ use hyperverge_control_services::secrets::load_settings;
 
 #[derive(Debug, Subcommand)]
 pub(super) enum PeopleCommand {
-    /// Give a locked-out person a new password, and remove their second factor. Reads the password
-    /// from standard input. At a terminal, creates one and prints it once.
+    /// Reset a locked-out user's password and disable their two-factor authentication. The password
+    /// is read from standard input, or generated and printed once if standard input is a terminal.
     Recover {
         #[command(flatten)]
         source: SettingsArgs,
         email: String,
     },
-    /// Link a person to their account at the sign-in provider.
+    /// Link a user to their account at the SSO provider.
     Link {
         #[command(flatten)]
         source: SettingsArgs,
         email: String,
-        /// The claim `sub` of that account. A refused sign-in shows it.
+        /// The `sub` claim of the SSO account, which is shown when a sign-in is rejected.
         #[arg(long, allow_hyphen_values = true)]
         subject: String,
     },
@@ -31,6 +31,7 @@ impl PeopleCommand {
         let (Self::Recover { source, .. } | Self::Link { source, .. }) = &self;
         let settings = load_settings(source)?;
         let store = open_existing(&settings).await?;
+
         let (done, warnings) = match self {
             Self::Recover { email, .. } => {
                 let (password, is_new) = password()?;
@@ -45,6 +46,7 @@ impl PeopleCommand {
                 (format!("{email} is linked to {subject}"), warnings)
             }
         };
+
         store.close().await;
         print(&format!("{done}\n"))?;
         warnings.iter().try_for_each(|warning| print(&format!("warning: {warning}\n")))

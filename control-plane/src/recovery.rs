@@ -1,4 +1,5 @@
-//! `hyperverge-control-plane people`: what an operator does on the host when no admin can.
+//! Account recovery for `hyperverge-control-plane people`, which an operator runs on the host when
+//! no admin is able to help.
 
 use anyhow::{Context, Result, anyhow, ensure};
 use hyperverge_control_base::settings::Settings;
@@ -12,8 +13,8 @@ use hyperverge_control_store::{Store, Tx, access, organisations, second_factors}
 use hyperverge_trust::Roots;
 use std::sync::Arc;
 
-/// Gives an account a new password, removes its second factor and ends its sessions. Returns
-/// warnings for the operator.
+/// Resets a user's password, disables their two-factor authentication and revokes their sessions.
+/// Returns any warnings for the operator.
 pub async fn recover(
     store: &Store,
     settings: &Settings,
@@ -22,6 +23,7 @@ pub async fn recover(
 ) -> Result<Vec<String>> {
     password::check(&password).map_err(|problem| anyhow!("{problem}"))?;
     let password_hash = Passwords::default().hash(password).await?;
+
     let mut tx = store.begin().await?;
     let user = lock(&mut tx, email).await?;
     access::change_password(&mut tx, &user, &password_hash, None).await?;
@@ -38,6 +40,7 @@ pub async fn recover(
     let allows_passwords =
         methods::allows_passwords(&mut tx, &settings.oidc, user.organisation).await?;
     tx.commit().await?;
+
     let what = "An operator gave your account a new password, and removed its second factor.";
     let mail = AccountMail::about_change(&user, "Your HyperVerge account was recovered", what);
     let mut warnings = Vec::from_iter(send(settings, mail).await);
@@ -52,7 +55,7 @@ pub async fn recover(
     Ok(warnings)
 }
 
-/// Links an account to a subject of the sign-in provider. Returns warnings for the operator.
+/// Links a user to a subject at the SSO provider. Returns any warnings for the operator.
 pub async fn link(
     store: &Store,
     settings: &Settings,
@@ -63,6 +66,7 @@ pub async fn link(
     let user = lock(&mut tx, email).await?;
     let has_provider = methods::has_provider(&mut tx, &settings.oidc, user.organisation).await?;
     ensure!(has_provider, "`[oidc]` names no provider for the organisation of {}", user.email);
+
     let author = Author::host(user.organisation);
     let linked = oidc::link_subject(&mut tx, &settings.oidc, &author, &user, subject).await?;
     let Some(mail) = linked.map_err(|problem| anyhow!("{problem}"))? else { return Ok(Vec::new()) };
@@ -70,7 +74,7 @@ pub async fn link(
     Ok(Vec::from_iter(send(settings, mail).await))
 }
 
-/// Finds an account, and locks its organisation.
+/// Looks up a user by email address, and locks their organisation.
 async fn lock(tx: &mut Tx, email: &str) -> Result<User> {
     let email = email::normalise(email).map_err(|problem| anyhow!("{problem}"))?;
     let found = users::by_email(tx, &email).await?;
@@ -79,7 +83,7 @@ async fn lock(tx: &mut Tx, email: &str) -> Result<User> {
     Ok(user)
 }
 
-/// Returns a warning if the mail was not sent.
+/// Sends an account email, and returns a warning if that fails.
 async fn send(settings: &Settings, mail: AccountMail) -> Option<String> {
     let sent = match Roots::default().with_file(&settings.tls.ca_file) {
         Ok(roots) => send_account_mail(settings, Arc::new(roots.with_host_store()), mail)

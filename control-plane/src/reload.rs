@@ -1,7 +1,7 @@
-//! Reloads the configuration on SIGHUP. Renewed certificates are also found without a signal.
+//! Reloads the configuration on SIGHUP, and polls for renewed certificates.
 //!
-//! A configuration with an error changes nothing. [`at_run_time`] lists the keys that need a
-//! restart, as does docs/reference/settings.md.
+//! An invalid configuration is ignored. The settings that require a restart are listed in
+//! [`keep_startup_settings`] and in docs/reference/settings.md.
 
 use crate::limits::CERTIFICATE_LOOK;
 use crate::server::Certificate;
@@ -19,14 +19,14 @@ use tokio_util::sync::CancellationToken;
 
 const RENEWED: &str = "new connections use the renewed certificate";
 
-/// What the server uses for each new connection. `None` means plain HTTP.
+/// Publishes the TLS acceptor for new connections, or `None` for plain HTTP.
 type Acceptor = watch::Sender<Option<TlsAcceptor>>;
 
-/// What a process needs to follow its configuration.
+/// Applies configuration changes to the running process.
 #[derive(Debug)]
 pub struct Reload {
     pub source: Source,
-    /// The settings as they were read, without the addresses that the process chose.
+    /// The settings as loaded, before the bound addresses are filled in.
     pub settings: Settings,
     pub certificate: Option<Certificate>,
     pub bound: Bound,
@@ -34,8 +34,8 @@ pub struct Reload {
 }
 
 impl Reload {
-    /// Follows signals and certificate files until `stop`. New connections of the server use the
-    /// certificate in `tls`.
+    /// Watches for SIGHUP and certificate changes until `stop` is cancelled, and publishes the
+    /// current certificate to the server through `tls`.
     pub async fn run(mut self, shared: Arc<Shared>, tls: Acceptor, stop: CancellationToken) {
         loop {
             tokio::select! {
@@ -46,7 +46,8 @@ impl Reload {
         }
     }
 
-    /// Call it before the change is logged, because scripts connect as soon as they read that line.
+    /// Makes new connections use the current certificate. Call this before logging the change,
+    /// because scripts connect as soon as they see the log line.
     fn serve_certificate(&self, tls: &Acceptor) {
         tls.send_replace(self.certificate.as_ref().map(Certificate::acceptor));
     }
@@ -73,10 +74,12 @@ impl Reload {
                 return;
             }
         };
+
         let settings = at_run_time(&self.settings, new.settings.clone());
         if let Err(error) = hyperverge_logging::set_level(&settings.log.level) {
             warn!(%error, "the log level stays as it was");
         }
+
         let changed = changed_keys(&self.settings, &settings).join(", ");
         let waiting = changed_keys(&settings, &new.settings).join(", ");
         let old = std::mem::replace(&mut self.certificate, new.certificate);
@@ -84,6 +87,7 @@ impl Reload {
         if old.zip(self.certificate.as_ref()).is_some_and(|(old, new)| old.differs_from(new)) {
             info!("{RENEWED}");
         }
+
         shared.change_roots(new.roots.with_host_store());
         shared.change_settings(self.bound.complete(settings.clone(), &new.sources));
         self.settings = settings;
@@ -94,11 +98,11 @@ impl Reload {
     }
 }
 
-/// `new`, but with the old values of keys that are only used at start.
+/// Returns `new`, but with the values from `old` for settings that only take effect at startup.
 fn at_run_time(old: &Settings, mut new: Settings) -> Settings {
     new.server.listen.clone_from(&old.server.listen);
     new.link.listen.clone_from(&old.link.listen);
-    // The store reads a new login itself, when it needs one.
+    // New database credentials don't require a restart, because the store reloads them on demand.
     let [before, after] = [old, &new].map(|it| postgres_urls::servers(it.database.url.expose()));
     let is_same =
         before.ok().zip(after.ok()).is_some_and(|(a, b)| postgres_urls::are_same_databases(&a, &b));
@@ -110,13 +114,15 @@ fn at_run_time(old: &Settings, mut new: Settings) -> Settings {
     new
 }
 
-/// The dotted keys whose values differ. Never their values, because some are secret.
+/// Returns the dotted names of the settings that differ. Values are omitted because some are
+/// secret.
 fn changed_keys(old: &Settings, new: &Settings) -> Vec<String> {
     let sections = |settings| match serde_json::to_value(settings) {
         Ok(Value::Object(sections)) => sections,
         _ => serde_json::Map::new(),
     };
     let (old, new) = (sections(old), sections(new));
+
     let mut changed = Vec::new();
     for (section, keys) in &new {
         for (key, value) in keys.as_object().into_iter().flatten() {

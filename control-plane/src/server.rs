@@ -1,14 +1,14 @@
-//! The TCP listener. Every process serves health and metrics, and one with the role `api` also the
-//! REST API and the console.
+//! The HTTP server. Every process serves health checks and metrics, and processes with the `api`
+//! role also serve the REST API and the console.
 //!
-//! | file | does |
+//! | File | Purpose |
 //! |---|---|
-//! | `server/listen.rs` | accepts connections |
-//! | `server/connection.rs` | serves one connection |
-//! | `server/connection_limit.rs` | limits the number of connections and their idle time |
-//! | `server/health.rs` | answers health checks |
+//! | `server/listen.rs` | Accepts connections |
+//! | `server/connection.rs` | Serves one connection |
+//! | `server/connection_limit.rs` | Enforces the connection limit and idle timeouts |
+//! | `server/health.rs` | Handles health checks |
 //!
-//! `app/routes.rs` adds the other routes.
+//! The remaining routes are added in `app/routes.rs`.
 
 mod connection;
 mod connection_limit;
@@ -31,7 +31,7 @@ use axum::routing::get;
 use hyperverge_control_services::shared::Shared;
 use std::sync::Arc;
 
-/// The routes for health and metrics.
+/// Builds the health check and metrics routes.
 pub(crate) fn operations(shared: &Arc<Shared>, readiness: Arc<Readiness>) -> Router {
     let routes = Router::new()
         .route("/health", get(health::alive))

@@ -1,8 +1,8 @@
-//! Checks the configuration for `serve`, `check-config` and each reload: the settings, the files
-//! that they name, and this machine.
+//! Validates the configuration for `serve`, `check-config` and reloads, including the files it
+//! refers to and the host environment.
 //!
-//! This creates and changes nothing, and reports all problems together. Once the database is open,
-//! [`known_keys`] checks the keys against it.
+//! Validation has no side effects, and reports all problems at once. After the database is opened,
+//! [`known_keys`] verifies the keys against it.
 
 mod key_files;
 pub mod known_keys;
@@ -20,18 +20,18 @@ use sqlx::sqlite::SqliteConnectOptions;
 use std::net::{IpAddr, SocketAddr, TcpListener};
 use std::path::Path;
 
-/// Why a process with this configuration would not work.
+/// A configuration problem that prevents the process from starting.
 #[derive(Debug, thiserror::Error)]
 pub enum StartupError {
     #[error(transparent)]
     Load(#[from] LoadError),
-    #[error("{place}: {source}")]
+    #[error("{origin}: {source}")]
     Tls {
         place: String,
         #[source]
         source: TlsError,
     },
-    #[error("{place}")]
+    #[error("{origin}")]
     CaFile {
         place: String,
         #[source]
@@ -39,36 +39,36 @@ pub enum StartupError {
     },
     #[error(transparent)]
     Key(#[from] KeyFileError),
-    #[error("{place}: {rule}")]
+    #[error("{origin}: {rule}")]
     Machine { place: String, rule: String },
     #[error("{}", .0.iter().map(|one| chain(one)).collect::<Vec<_>>().join("\n"))]
     Several(Vec<Self>),
 }
 
-/// A configuration without errors.
+/// A configuration that has been loaded and validated.
 #[derive(Debug)]
 pub struct Configured {
     pub source: Source,
     pub settings: Settings,
     pub sources: Sources,
     pub certificate: Option<Certificate>,
-    /// The built-in authorities and those of `[tls] ca_file`.
+    /// The built-in CA certificates, plus any from `[tls] ca_file`.
     pub roots: Roots,
 }
 
-/// Reads `source` and checks what can change while the process runs.
+/// Loads the configuration and validates the settings that can change at runtime.
 ///
 /// # Errors
-/// Returns every problem, with its place.
+/// Returns all problems found, each with the origin of the setting.
 pub fn configure(source: Source) -> Result<Configured, StartupError> {
     judge(source, |_, _| Vec::new())
 }
 
-/// Like [`configure`], but also checks what is only used at start: addresses, the folder of the
-/// database, and key files.
+/// Like [`load_for_reload`], but also validates the listen addresses, database directory and key
+/// files, which are only used at startup.
 ///
 /// # Errors
-/// Returns every problem, with its place.
+/// Returns all problems found, each with the origin of the setting.
 pub fn examine(mut source: Source, roles: &Roles) -> Result<Configured, StartupError> {
     roles.choose_port(&mut source.environment);
     judge(source, |settings, sources| {
@@ -103,6 +103,7 @@ fn judge(
         problems.push(StartupError::CaFile { place, source });
         Roots::default()
     });
+
     problems.extend(more(&settings, &sources));
     match problems.is_empty() {
         true => Ok(Configured { source, settings, sources, certificate, roots }),
@@ -110,14 +111,15 @@ fn judge(
     }
 }
 
-/// Why this machine cannot listen on the address. The port is not tried, because a running process
-/// may use it.
+/// Returns an error if this host can't bind the IP address. The port isn't tested, because a
+/// running control plane may be using it.
 fn unknown_address(listen: &str) -> Option<std::io::Error> {
     let ip: IpAddr = listen.parse::<SocketAddr>().ok()?.ip();
     TcpListener::bind((ip, 0)).err()
 }
 
-/// SQLite creates its file, but not the folder. The packages create the default folder.
+/// Checks that an explicitly configured SQLite directory exists, since SQLite only creates the
+/// file. The default directory is created by the packages.
 fn missing_folder(settings: &Settings, sources: &Sources) -> Option<StartupError> {
     if !sources.is_set("database.url") {
         return None;

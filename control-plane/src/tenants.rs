@@ -1,8 +1,8 @@
-//! `hyperverge-control-plane organisation create`: adds an organisation with its owner. The API
-//! cannot do this.
+//! The `organisation create` command, which adds an organisation and its owner. This isn't possible
+//! through the API.
 //!
-//! The first organisation claims the installation, like the first registration. So after a setup
-//! from the command line, nobody else can register as the owner.
+//! Like the first registration, creating the first organisation claims the installation, so nobody
+//! else can then register as the owner.
 
 use hyperverge_control_base::clock;
 use hyperverge_control_core::ids::OrganisationId;
@@ -12,7 +12,7 @@ use hyperverge_control_store::users::{self, User};
 use hyperverge_control_store::{Store, StoreError, organisations};
 use hyperverge_protocol::problem::FieldProblem;
 
-/// Why there is no new organisation.
+/// An error that occurred while creating an organisation.
 #[derive(Debug, thiserror::Error)]
 pub enum CreateError {
     #[error("{0}")]
@@ -25,7 +25,7 @@ pub enum CreateError {
     Store(#[from] StoreError),
 }
 
-/// Creates the organisation and its owner. Returns the organisation's id.
+/// Creates an organisation and its owner, and returns the organisation's ID.
 pub async fn create(
     store: &Store,
     name: &str,
@@ -36,6 +36,7 @@ pub async fn create(
     let email = email::normalise(owner_email).map_err(CreateError::Input)?;
     password::check(&password).map_err(CreateError::Input)?;
     let password_hash = Passwords::default().hash(password).await?;
+
     let mut tx = store.begin().await?;
     let now = tx.now().await?;
     let organisation = clock::new_id();
@@ -47,6 +48,7 @@ pub async fn create(
         generation: 1,
         created_at: now,
     };
+
     organisations::claim_installation(&mut tx, organisation, owner.id, now).await?;
     organisations::insert(&mut tx, organisation, name, now).await?;
     users::insert(&mut tx, &owner, &password_hash).await.map_err(|error| match error {

@@ -11,7 +11,7 @@ use hyperverge_control_store::{Store, StoreError, leases};
 use rustix::process::{Resource, Rlimit, getrlimit, setrlimit};
 use tokio::signal::unix::{SignalKind, signal};
 
-/// One write, as every task does it.
+/// Performs a small write transaction, like those of the background tasks.
 async fn write(store: &Store) -> Result<(), StoreError> {
     let mut tx = store.begin().await?;
     leases::acquire(&mut tx, OrganisationId::nil(), "test", clock::new_id(), TimeDelta::ZERO)
@@ -19,7 +19,7 @@ async fn write(store: &Store) -> Result<(), StoreError> {
     tx.commit().await
 }
 
-/// As large as a file of this process may be, bytes.
+/// Sets the maximum size of any file written by this process.
 fn limit_files(bytes: Option<u64>) {
     let maximum = getrlimit(Resource::Fsize).maximum;
     setrlimit(Resource::Fsize, Rlimit { current: bytes, maximum }).unwrap();
@@ -27,7 +27,7 @@ fn limit_files(bytes: Option<u64>) {
 
 #[tokio::test]
 async fn sqlite_writes_again_once_its_disk_has_room() {
-    // Without a handler, the first write past the limit would end the process.
+    // Without a handler, the first write past the limit would terminate the process.
     let _limit_reached = signal(SignalKind::from_raw(libc::SIGXFSZ)).unwrap();
     let dir = tempfile::tempdir().unwrap();
     let store = Store::open(&format!("sqlite://{}/a.db", dir.path().display())).await.unwrap();

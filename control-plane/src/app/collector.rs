@@ -1,6 +1,6 @@
-//! Starts and stops the export of spans, and carries its requests to the collector.
+//! Starts and stops OpenTelemetry span export, and sends export requests to the collector.
 //!
-//! They take the way of other outgoing requests, with `[egress] proxy` and `[tls] ca_file`.
+//! Like other outgoing requests, these honour `[egress] proxy` and `[tls] ca_file`.
 
 use crate::limits::SPAN_ROUND;
 use bytes::Bytes;
@@ -15,7 +15,8 @@ use std::sync::{Arc, Weak};
 use tokio::runtime::Handle;
 use tokio_util::sync::CancellationToken;
 
-/// A wrong variable does not stop the process: a platform may have set it for all its programs.
+/// Starts the exporter if the environment configures one. An invalid variable isn't fatal, because
+/// the platform may have set it for every process.
 pub(super) fn start(shared: &Arc<Shared>) {
     let (runtime, is_failing) = (Handle::current(), AtomicBool::new(false));
     let client = CollectorClient { shared: Arc::downgrade(shared), runtime, is_failing };
@@ -29,9 +30,11 @@ pub(super) fn start(shared: &Arc<Shared>) {
     }
 }
 
-/// Makes the spans of stored checks, until `ingesting` has stored the last ones.
+/// Runs `ingest_task` while periodically exporting spans for stored checks, with a final export
+/// after the task finishes.
 pub(super) async fn beside_ingest(shared: Arc<Shared>, ingesting: impl Future<Output = ()>) {
     let Some(exporter) = shared.spans.get() else { return ingesting.await };
+
     let ended = CancellationToken::new();
     let rounds = async {
         while ended.run_until_cancelled(tokio::time::sleep(SPAN_ROUND)).await.is_some() {
@@ -46,7 +49,7 @@ pub(super) async fn beside_ingest(shared: Arc<Shared>, ingesting: impl Future<Ou
     tokio::join!(ingest, rounds);
 }
 
-/// Exports the last spans, unless the collector is slow.
+/// Flushes the remaining spans, giving up if the collector is too slow.
 pub(super) async fn stop(shared: Arc<Shared>) {
     tokio::task::spawn_blocking(move || shared.spans.get().map(Exporter::shut_down)).await.ok();
 }
@@ -54,7 +57,7 @@ pub(super) async fn stop(shared: Arc<Shared>) {
 #[derive(Debug)]
 struct CollectorClient {
     shared: Weak<Shared>,
-    /// The SDK calls from its own thread, which has no runtime.
+    /// Runtime on which to send requests, because the SDK calls this client from its own thread.
     runtime: Handle,
     is_failing: AtomicBool,
 }
@@ -69,6 +72,7 @@ impl HttpClient for CollectorClient {
             Ok(response) => Some(format!("answered {}", response.status())),
             Err(error) => Some(error.to_string()),
         };
+
         match (self.is_failing.swap(error.is_some(), Ordering::Relaxed), error) {
             (false, Some(error)) => warn!(error, "the collector takes no spans"),
             (true, None) => info!("the collector takes spans again"),

@@ -1,4 +1,4 @@
-//! Opens the database at the start. PostgreSQL may start later than the control plane.
+//! Opens the database at startup, allowing for PostgreSQL starting after the control plane.
 
 use crate::limits::DATABASE_WAIT;
 use hyperverge_control_base::settings::{Loaded, Source};
@@ -8,7 +8,8 @@ use hyperverge_logging::warn;
 use std::sync::Arc;
 use tokio_util::sync::CancellationToken;
 
-/// Waits until a server answers. Returns `None` if the process is stopped before.
+/// Opens the database, retrying until a server is reachable. Returns `None` if `stop` is cancelled
+/// first.
 pub(super) async fn open(url: &str, stop: &CancellationToken) -> Result<Option<Store>, StoreError> {
     let mut pause = DATABASE_WAIT.0;
     loop {
@@ -23,7 +24,8 @@ pub(super) async fn open(url: &str, stop: &CancellationToken) -> Result<Option<S
     }
 }
 
-/// An error in another setting must not keep the new password from the database.
+/// Returns a callback that rereads the database URL. Errors in other settings are only logged, so
+/// that they can't block a password change.
 pub(super) fn url_source(source: Source) -> UrlSource {
     UrlSource(Arc::new(move || {
         let unread = |error: &_| warn!(%error, "the configuration cannot be read again");

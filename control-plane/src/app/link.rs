@@ -1,4 +1,4 @@
-//! The route at which agents without UDP reach the gateway.
+//! The WebSocket route to the gateway, for agents that can't use UDP.
 
 use axum::Router;
 use axum::extract::{ConnectInfo, Request};
@@ -12,7 +12,8 @@ use hyperverge_protocol::LINK_PATH;
 use std::net::SocketAddr;
 use std::sync::Arc;
 
-/// `entrance` is `None` in a process without the role `gateway`.
+/// Builds the WebSocket route. `acceptor` is `None` if this process doesn't have the `gateway`
+/// role.
 pub(super) fn router(shared: Arc<Shared>, entrance: Option<Entrance>) -> Router {
     let answer = async move |ConnectInfo(peer): ConnectInfo<SocketAddr>, request: Request| {
         let Some(entrance) = entrance else {

@@ -1,4 +1,5 @@
-//! Sets up an installation on one host: invites the owner, and then gives the host's agent a token.
+//! Sets up a single-host installation by inviting the owner and then issuing a token to the local
+//! agent.
 
 use crate::limits::OWNER_LOOK;
 use anyhow::Context;
@@ -20,7 +21,8 @@ pub(super) async fn invite_owner(shared: &Shared, host: &OneHost) -> anyhow::Res
     Ok(())
 }
 
-/// It asks the database, because `organisation create` can also make the owner.
+/// Issues a token to the local agent once an owner exists. This polls the database, because the
+/// owner can also be created by `organisation create`.
 pub(super) async fn enrol_agent(shared: Arc<Shared>, host: OneHost, stop: CancellationToken) {
     let enrolling = async {
         while !host.is_complete() {
@@ -33,6 +35,7 @@ pub(super) async fn enrol_agent(shared: Arc<Shared>, host: OneHost, stop: Cancel
         }
         Ok(())
     };
+
     if let Some(Err(error)) = stop.run_until_cancelled(enrolling).await {
         error!(%error, "the token for this host's agent cannot be written; a restart tries again");
     }

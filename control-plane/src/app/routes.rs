@@ -1,4 +1,5 @@
-//! Joins the HTTP routes: health and metrics, the REST API, the console and the public pages.
+//! Assembles the HTTP routes for health checks, metrics, the REST API, the console and public
+//! pages.
 
 use crate::server::{self, Readiness};
 use axum::Router;
@@ -8,10 +9,10 @@ use hyperverge_control_gateway::link::Entrance;
 use hyperverge_control_services::shared::Shared;
 use std::sync::Arc;
 
-/// The console, as `build.rs` found it.
+/// The console's static files, embedded by `build.rs`.
 pub const CONSOLE: ConsoleFiles = include!(concat!(env!("OUT_DIR"), "/console.rs"));
 
-/// Everything that this process serves over TCP.
+/// Builds the router for all HTTP endpoints served by this process.
 pub(super) fn router(
     shared: &Arc<Shared>,
     roles: &Roles,

@@ -1,4 +1,4 @@
-//! Holds the running tasks of this process, and notices one that ends by itself.
+//! Tracks the process's background tasks and detects unexpected exits.
 
 use futures_util::FutureExt;
 use hyperverge_control_base::roles::Role;
@@ -9,7 +9,7 @@ use std::panic::AssertUnwindSafe;
 use tokio::task::JoinSet;
 use tokio_util::sync::CancellationToken;
 
-/// The tasks of this process, by name.
+/// A set of named background tasks.
 pub(super) struct Tasks {
     set: JoinSet<&'static str>,
     pub(super) stop: CancellationToken,
@@ -41,7 +41,7 @@ impl Tasks {
         }
     }
 
-    /// Waits for `stop`, or for a task that ends earlier and so has failed.
+    /// Returns the name of the first task to exit unexpectedly, or `None` once `stop` is cancelled.
     pub(super) async fn first_to_end(&mut self) -> Option<&'static str> {
         tokio::select! {
             biased;

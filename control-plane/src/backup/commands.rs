@@ -1,4 +1,4 @@
-//! The commands `backup`, `restore` and `rotate-wrapping-key`: their options and output.
+//! Options and output of the `backup`, `restore` and `rotate-wrapping-key` commands.
 
 use super::{Passphrase, Unsent};
 use clap::Args;
@@ -7,12 +7,12 @@ use hyperverge_control_services::secrets::load_settings;
 use std::io::IsTerminal;
 use std::path::PathBuf;
 
-/// Options of `backup`.
+/// Arguments for the `backup` command.
 #[derive(Debug, Args)]
 pub struct BackupArgs {
     #[command(flatten)]
     source: SettingsArgs,
-    /// The file for the backup, in SQLite format. `-` writes it to standard output.
+    /// The backup file to write, in SQLite format. Use `-` for standard output.
     file: PathBuf,
     /// Replace FILE if it exists, once the new backup is complete.
     #[arg(long)]
@@ -22,20 +22,21 @@ pub struct BackupArgs {
 }
 
 impl BackupArgs {
-    /// Whether the backup takes standard output, so that messages need standard error.
+    /// Returns `true` if the backup is written to standard output, in which case messages must go
+    /// to standard error.
     pub fn is_to_stdout(&self) -> bool {
         self.file.as_os_str() == "-"
     }
 }
 
-/// Options of `restore`.
+/// Arguments for the `restore` command.
 #[derive(Debug, Args)]
 pub struct RestoreArgs {
     #[command(flatten)]
     source: SettingsArgs,
-    /// The backup.
+    /// The backup file to restore.
     file: PathBuf,
-    /// Replace the present database and keys, and keep them beside the restored ones.
+    /// Replace the existing database and keys. The old files are kept next to the restored ones.
     #[arg(long)]
     replace: bool,
     #[command(flatten)]
@@ -44,7 +45,7 @@ pub struct RestoreArgs {
 
 #[derive(Debug, Args)]
 struct PassphraseArgs {
-    /// A file whose first line is the passphrase. Otherwise it comes from
+    /// Read the passphrase from the first line of FILE. By default, it is read from
     /// HYPERVERGE_BACKUP_PASSPHRASE, HYPERVERGE_BACKUP_PASSPHRASE_FILE, standard input or a prompt.
     #[arg(long, value_name = "FILE")]
     passphrase_file: Option<PathBuf>,
@@ -55,12 +56,14 @@ pub async fn backup(args: BackupArgs) -> anyhow::Result<String> {
     if args.is_to_stdout() && std::io::stdout().is_terminal() {
         anyhow::bail!("standard output is a terminal; redirect it to a file or a program");
     }
+
     let settings = load_settings(&args.source)?;
     let passphrase = Passphrase::read(args.passphrase.passphrase_file.as_deref(), true)?;
     let made = match args.is_to_stdout() {
         true => super::stream(&settings, &passphrase, &mut std::io::stdout()).await?,
         false => super::create(&settings, &args.file, args.overwrite, &passphrase).await?,
     };
+
     let holds = match made.dump {
         None => format!("database and keys, {}", size(made.bytes)),
         Some(dump) => {
@@ -78,9 +81,11 @@ pub async fn restore(args: RestoreArgs) -> anyhow::Result<String> {
     if args.file.as_os_str() == "-" {
         anyhow::bail!("a backup cannot be restored from standard input; save it as a file first");
     }
+
     let settings = load_settings(&args.source)?;
     let passphrase = Passphrase::read(args.passphrase.passphrase_file.as_deref(), false)?;
     let restored = super::restore(&settings, &args.file, args.replace, &passphrase).await?;
+
     let mut text = vec![format!("Restored the backup of {}.", restored.made_at)];
     let kept = |file: &PathBuf| format!("Kept what was there before: {}", file.display());
     text.extend(restored.kept.iter().map(kept));
@@ -94,6 +99,7 @@ pub async fn restore(args: RestoreArgs) -> anyhow::Result<String> {
         }
         text.push("Those with a channel are dead letters: resend what is still true.".into());
     }
+
     if settled.has_old_link_key {
         let advice = "The backup has an old link key. If you have retired it since, agents refuse it: \
             run `keys retire link --force` again.";

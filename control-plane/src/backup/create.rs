@@ -1,8 +1,8 @@
-//! Creates a backup while the control plane runs.
+//! Creates a backup while the control plane is running.
 //!
-//! `VACUUM INTO` copies the database from one snapshot and blocks nobody. The copy is called
-//! `FILE.incomplete` until it is complete and synced. So a file with the final name is always
-//! complete. The next backup to the same FILE removes an incomplete one.
+//! `VACUUM INTO` copies a snapshot of the database without blocking other connections. The copy is
+//! named `FILE.incomplete` until it has been written and synced, so a file with the final name is
+//! always complete. An incomplete file is removed by the next backup to the same path.
 
 use super::facts::{self, Facts, Holds};
 use super::fingerprints::{self, StoredKey};
@@ -19,15 +19,15 @@ use std::os::unix::fs::{MetadataExt, OpenOptionsExt};
 use std::path::{Path, PathBuf};
 use uuid::Uuid;
 
-/// What [`create`] wrote.
+/// Describes the backup written by [`create`].
 #[derive(Debug)]
 pub struct Created {
     pub bytes: u64,
-    /// The command that copies the database, for PostgreSQL.
+    /// The `pg_dump` command that backs up the database, if the installation uses PostgreSQL.
     pub dump: Option<String>,
 }
 
-/// Writes a backup of the installation with these `settings` to `file`.
+/// Writes a backup of the installation to `file`.
 pub async fn create(
     settings: &Settings,
     file: &Path,
@@ -38,6 +38,7 @@ pub async fn create(
     if !overwrite && file.exists() {
         return Err(BackupError::Exists(file.to_owned()));
     }
+
     let draft = Draft::begin(file)?;
     let dump = match place::sqlite_file(settings.database.url.expose()) {
         Some(database) => {
@@ -50,6 +51,7 @@ pub async fn create(
             Some(postgres::dump_command(settings.database.url.expose(), file))
         }
     };
+
     let texts = keys.to_texts().ok_or(BackupError::OtherKey("assignment"))?;
     let facts = Facts {
         program_version: env!("CARGO_PKG_VERSION").into(),
@@ -58,11 +60,13 @@ pub async fn create(
         keys: SealedKeys::seal(&texts, passphrase),
     };
     facts.write(&draft.path).await?;
+
     let bytes = draft.finish(overwrite)?;
     Ok(Created { bytes, dump })
 }
 
-/// Writes a backup to `out`. It is first made beside the SQLite file, or else in the temporary folder.
+/// Writes a backup to `out`, staging it next to the SQLite database or, for PostgreSQL, in the
+/// temporary directory.
 pub async fn stream(
     settings: &Settings,
     passphrase: &Passphrase,
@@ -73,26 +77,31 @@ pub async fn stream(
         None => std::env::temp_dir().join(format!("hyperverge-backup-{}", clock::new_id::<Uuid>())),
     };
     let mut created = create(settings, &file, true, passphrase).await?;
+
     let mut backup = File::open(&file).map_err(io_error(&file))?;
-    // The open file stays readable, and nothing is left if the reader goes away.
+    // Unlink the file now, so that nothing is left behind if the reader disconnects. The open
+    // handle stays readable.
     fs::remove_file(&file).map_err(io_error(&file))?;
     let copied = std::io::copy(&mut backup, out).and_then(|_| out.flush());
     copied.map_err(io_error(Path::new("standard output")))?;
+
     let dump = |_| postgres::dump_command(settings.database.url.expose(), Path::new("hyperverge"));
     created.dump = created.dump.map(dump);
     Ok(created)
 }
 
-/// Copies the database as it is at this moment.
+/// Writes a snapshot of `database` to `destination`.
 async fn copy(database: &Path, draft: &Path) -> Result<(), BackupError> {
     let name = || database.display().to_string();
     File::open(database).map_err(io_error(database))?;
     let mut open = facts::open(database).await.map_err(database_error(name()))?;
+
     let size = "SELECT (SELECT * FROM pragma_page_size)
         * ((SELECT * FROM pragma_page_count) - (SELECT * FROM pragma_freelist_count))";
     let size: i64 =
         sqlx::query_scalar(size).fetch_one(&mut open).await.map_err(database_error(name()))?;
     place::require_space(draft, size.unsigned_abs() + BACKUP_SPARE_BYTES)?;
+
     let to = draft.to_str().ok_or_else(|| BackupError::Unusable {
         path: draft.to_owned(),
         why: "the name must be UTF-8".into(),
@@ -102,18 +111,20 @@ async fn copy(database: &Path, draft: &Path) -> Result<(), BackupError> {
     open.close().await.map_err(database_error(name()))
 }
 
-/// Fails if these keys are not the database's. After a restore they would decrypt nothing.
+/// Fails if `keys` don't belong to the database, because they couldn't decrypt anything after a
+/// restore.
 fn require_same(keys: &Keys, known: &[StoredKey]) -> Result<(), BackupError> {
     let is_unknown = |kind: &KeyKind| known.iter().all(|key| key.kind != *kind);
     let other = fingerprints::missing(keys, known).or(KeyKind::ALL.into_iter().find(is_unknown));
     other.map_or(Ok(()), |kind| Err(BackupError::OtherKey(kind.name())))
 }
 
-/// The incomplete file. It is deleted when dropped, unless the process is killed.
+/// A backup file that is still being written. Dropping it deletes the file, which is only left
+/// behind if the process is killed.
 struct Draft {
     path: PathBuf,
     file: PathBuf,
-    /// Locked, so that two backups do not write the same file.
+    /// Holds a file lock, so that two backups can't write to the same file.
     handle: File,
     finished: bool,
 }
@@ -128,14 +139,16 @@ impl Draft {
             TryLockError::WouldBlock => BackupError::Twice(file.to_owned()),
             TryLockError::Error(source) => BackupError::Io { path: path.clone(), source },
         })?;
-        // Between the two calls, another backup may have finished and renamed the file.
+
+        // Another backup may have finished and renamed the file between `open` and `try_lock`.
         let same = |there: Metadata, ours: Metadata| there.ino() == ours.ino();
         let here = fs::metadata(&path).and_then(|there| Ok(same(there, handle.metadata()?)));
         if !here.unwrap_or(false) {
             return Err(BackupError::Twice(file.to_owned()));
         }
+
         let draft = Self { path, file: file.to_owned(), handle, finished: false };
-        // Remove what an interrupted backup left.
+        // Discard any data left by an interrupted backup.
         fs::remove_file(place::beside(&draft.path, "-journal")).ok();
         draft.handle.set_len(0).map_err(io_error(&draft.path))?;
         Ok(draft)
@@ -158,7 +171,7 @@ impl Draft {
 impl Drop for Draft {
     fn drop(&mut self) {
         if !self.finished {
-            // If this fails, the file's name still says that it is incomplete.
+            // Errors can be ignored, because the file name marks any leftover as incomplete.
             fs::remove_file(&self.path).ok();
             fs::remove_file(place::beside(&self.path, "-journal")).ok();
         }

@@ -1,4 +1,4 @@
-//! The table `hyperverge_backup`, whose only row describes the backup.
+//! The `hyperverge_backup` table, whose single row holds the backup's metadata.
 
 use super::keys::SealedKeys;
 use super::{BackupError, database_error};
@@ -7,7 +7,7 @@ use sqlx::sqlite::{SqliteConnectOptions, SqliteJournalMode};
 use sqlx::{Connection, Row, SqliteConnection};
 use std::path::Path;
 
-/// Raised when this table, or the encryption of the keys, changes.
+/// Backup format version. Increment this when the table or the key encryption changes.
 pub(super) const FORMAT: i64 = 1;
 
 const TABLE: &str = "CREATE TABLE hyperverge_backup (
@@ -19,12 +19,12 @@ const TABLE: &str = "CREATE TABLE hyperverge_backup (
     sealed_keys     BLOB NOT NULL              -- encrypted with the passphrase
 )";
 
-/// What a backup contains.
+/// The data included in a backup.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub(super) enum Holds {
     /// The database and the keys.
     Database,
-    /// Only the keys, for an installation with PostgreSQL.
+    /// Only the keys, as used for PostgreSQL installations.
     Keys,
 }
 
@@ -37,31 +37,34 @@ impl Holds {
     }
 }
 
-/// The row of `hyperverge_backup`.
+/// A backup's metadata and encrypted keys, as stored in `hyperverge_backup`.
 #[derive(Debug, Clone)]
 pub(super) struct Facts {
     pub(super) program_version: String,
-    /// Ms since the Unix epoch.
+    /// When the backup was created.
     pub(super) created_at: Timestamp,
     pub(super) holds: Holds,
     pub(super) keys: SealedKeys,
 }
 
 impl Facts {
-    /// Adds the table to the SQLite file at `path`. Nobody else may use the file.
+    /// Writes the manifest to the SQLite file at `path`, which must not be in use.
     pub(super) async fn write(&self, path: &Path) -> Result<(), BackupError> {
         const ROW: &str = "INSERT INTO hyperverge_backup
             (format, program_version, created_at, holds, salt, sealed_keys)
             VALUES ($1, $2, $3, $4, $5, $6)";
         let failed = || database_error(path.display().to_string());
-        // The file only counts once it is complete and renamed, so it needs no journal.
+        // No journal is needed, because the file isn't used until it is complete and has been
+        // renamed.
         let options =
             SqliteConnectOptions::new().filename(path).journal_mode(SqliteJournalMode::Off);
         let mut file = SqliteConnection::connect_with(&options).await.map_err(failed())?;
-        // A backup that was used as a database already has one.
+
+        // The table already exists if an earlier backup was used directly as the database.
         let old = sqlx::query("DROP TABLE IF EXISTS hyperverge_backup");
         old.execute(&mut file).await.map_err(failed())?;
         sqlx::query(TABLE).execute(&mut file).await.map_err(failed())?;
+
         let row = sqlx::query(ROW)
             .bind(FORMAT)
             .bind(&self.program_version)
@@ -71,7 +74,7 @@ impl Facts {
         file.close().await.map_err(failed())
     }
 
-    /// Reads the row of the backup at `path`.
+    /// Reads the manifest of the backup at `path`.
     pub(super) async fn read(path: &Path) -> Result<Self, BackupError> {
         let unusable = |why: &str| BackupError::Unusable { path: path.into(), why: why.into() };
         std::fs::File::open(path).map_err(super::io_error(path))?;
@@ -79,10 +82,12 @@ impl Facts {
         let mut file = open(path).await.map_err(no_backup)?;
         let row = sqlx::query("SELECT * FROM hyperverge_backup").fetch_one(&mut file).await;
         let row = row.map_err(no_backup)?;
+
         let version: String = row.try_get("program_version").map_err(no_backup)?;
         if row.try_get::<i64, _>("format").map_err(no_backup)? > FORMAT {
             return Err(unusable(&newer(&version)));
         }
+
         let holds: String = row.try_get("holds").map_err(no_backup)?;
         let holds = [Holds::Database, Holds::Keys].into_iter().find(|one| one.as_str() == holds);
         let facts = Self {
@@ -99,7 +104,7 @@ impl Facts {
     }
 }
 
-/// The error for a backup of a newer version.
+/// Returns the error message for a backup created by a newer version.
 pub(super) fn newer(version: &str) -> String {
     format!(
         "was made by HyperVerge {version}, which is newer than this program ({}); \
@@ -108,7 +113,6 @@ pub(super) fn newer(version: &str) -> String {
     )
 }
 
-/// Opens a SQLite file only for reading.
 pub(super) async fn open(path: &Path) -> Result<SqliteConnection, sqlx::Error> {
     SqliteConnection::connect_with(&SqliteConnectOptions::new().filename(path).read_only(true))
         .await

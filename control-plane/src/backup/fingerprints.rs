@@ -1,4 +1,4 @@
-//! Reads which keys a database needs, without migrating or changing it.
+//! Determines which keys a database needs, without migrating or modifying it.
 
 use super::place::sqlite_file;
 use super::{BackupError, database_error, facts, postgres};
@@ -10,14 +10,15 @@ const CURRENT: &str = "SELECT name, fingerprint FROM key_fingerprints";
 const WITH_OLD: &str = "SELECT name, fingerprint FROM key_fingerprints
     UNION ALL SELECT name, fingerprint FROM other_keys WHERE state = 'old'";
 
-/// A current or an old key.
+/// The fingerprint of a current or old key, as recorded in the database.
 #[derive(Debug)]
 pub(crate) struct StoredKey {
     pub(crate) kind: KeyKind,
     pub(crate) fingerprint: String,
 }
 
-/// The keys of the database at `url`. Empty if it does not exist or has no tables yet.
+/// Loads the key fingerprints from the database at `url`. The result is empty if the database
+/// doesn't exist or has no tables yet.
 pub(crate) async fn of(url: &str) -> Result<Vec<StoredKey>, BackupError> {
     match sqlite_file(url) {
         Some(file) if file.exists() => of_sqlite(&file).await,
@@ -45,7 +46,7 @@ pub(super) async fn of_postgres(urls: &str) -> Result<Vec<StoredKey>, BackupErro
         "SELECT COUNT(to_regclass('key_fingerprints')) + COUNT(to_regclass('other_keys'))";
     let mut server = postgres::connect(urls).await?;
     let read = async {
-        // Outside a transaction, a pooler may send each statement to another session.
+        // Use a transaction, so that a connection pooler sends all statements to the same session.
         let mut tx = server.begin().await?;
         sqlx::raw_sql(hyperverge_control_store::FIND_TABLES).execute(&mut *tx).await?;
         let tables = sqlx::query_scalar(TABLES).persistent(false).fetch_one(&mut *tx).await?;
@@ -59,13 +60,13 @@ pub(super) async fn of_postgres(urls: &str) -> Result<Vec<StoredKey>, BackupErro
     read.await.map_err(database_error("database.url"))
 }
 
-/// The kind of a key that the database needs and `keys` lack.
+/// Returns the kind of the first key that the database needs but `keys` doesn't contain.
 pub(super) fn missing(keys: &Keys, known: &[StoredKey]) -> Option<KeyKind> {
     let held = keys.held();
     known.iter().find(|key| !held.contains(&key.fingerprint)).map(|key| key.kind)
 }
 
-/// Older versions have only the first table.
+/// Chooses the query for the tables that exist. Older schemas only have `key_fingerprints`.
 fn query(tables: i64) -> Option<&'static str> {
     match tables {
         0 => None,

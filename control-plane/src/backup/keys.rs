@@ -1,7 +1,8 @@
-//! The installation's keys, encrypted with a passphrase.
+//! Encrypts the installation's keys with a passphrase.
 //!
-//! Argon2id derives a key from the passphrase, and XChaCha20-Poly1305 encrypts. The parameters
-//! belong to the format of the file. To change them, raise `facts::FORMAT`.
+//! The keys are encrypted with XChaCha20-Poly1305, using a key derived from the passphrase with
+//! Argon2id. The parameters are part of the file format, so changing them requires incrementing
+//! `manifest::FORMAT_VERSION`.
 
 use super::Passphrase;
 use argon2::{Algorithm, Argon2, Params, Version};
@@ -14,7 +15,7 @@ const PASSES: u32 = 3;
 const LANES: u32 = 1;
 const PURPOSE: &[u8] = b"hyperverge backup keys";
 
-/// The keys in a backup.
+/// The encrypted keys stored in a backup.
 #[derive(Debug, Clone)]
 pub(super) struct SealedKeys {
     /// 16 random bytes.
@@ -30,7 +31,8 @@ impl SealedKeys {
         Self { salt, sealed }
     }
 
-    /// Decrypts the keys. A wrong passphrase also results in [`SealError::Open`].
+    /// Decrypts the keys. Returns [`SealError::Open`] if the passphrase is wrong or the data is
+    /// corrupt.
     pub(super) fn open(&self, passphrase: &Passphrase) -> Result<KeyTexts, SealError> {
         if self.salt.len() < argon2::MIN_SALT_LEN {
             return Err(SealError::Open);

@@ -1,7 +1,8 @@
-//! `migrate-to`: copies a stopped installation from SQLite into PostgreSQL, and verifies the copy.
+//! The `migrate-to` command, which copies a stopped installation from SQLite to PostgreSQL and
+//! verifies the copy.
 //!
-//! It stores no progress. A second run compares each table with its source, and copies those that
-//! differ. So it is also right if the control plane ran in between.
+//! No progress is stored. Instead, each run compares every table with its source and copies the
+//! tables that differ, so the result is correct even if the control plane ran between attempts.
 
 use super::other_sessions::{Watch, labelled, require_alone_at};
 use crate::limits::COPY_PROGRESS;
@@ -12,37 +13,41 @@ use hyperverge_control_services::secrets::load_settings;
 use hyperverge_control_store::transfer::{Checksum, Source, TableSchema, Target};
 use std::io::Write;
 
-/// Options of `migrate-to`.
+/// Arguments for the `migrate-to` command.
 #[derive(Debug, clap::Args)]
 pub struct MigrateArgs {
     #[command(flatten)]
     source: SettingsArgs,
-    /// An empty database, such as `postgres://hyperverge@db.example.com/hyperverge`. PGPASSWORD
-    /// can hold its password.
+    /// URL of an empty database, such as `postgres://hyperverge@db.example.com/hyperverge`. The
+    /// password can be set in PGPASSWORD.
     url: String,
 }
 
-/// Copies the installation, with progress on standard error. Returns the text to print.
+/// Copies the installation, reporting progress on standard error. Returns the text to print.
 pub async fn migrate_to(args: MigrateArgs) -> Result<String> {
     let url = args.url.trim();
     let is_postgres = url.starts_with("postgres://") || url.starts_with("postgresql://");
     ensure!(is_postgres, "the URL of the new database must begin with postgres://");
+
     let settings = load_settings(&args.source)?;
     let file = settings.sqlite_file();
     let file = file.context("database.url must name the SQLite file; change it after the copy")?;
     let watch = Watch::sqlite(&file).context("database.url")?;
     watch.require_nobody()?;
+
     let mut source = Source::open(&file).await.context("database.url")?;
     ensure!(
         source.is_of_this_version().await.context("database.url")?,
         "another version last used {}; start and stop this version once",
         file.display()
     );
+
     let keys = settings.keys_dir();
     let next_step = format!(
         "Set database.url to the new database and keys.dir to {}. Then start the control plane.",
         keys.display()
     );
+
     let version = source.data_version().await?;
     let mut target = Target::connect(&labelled(url)).await.context("the new database")?;
     if target.is_installed().await? {
@@ -52,10 +57,12 @@ pub async fn migrate_to(args: MigrateArgs) -> Result<String> {
         );
         return Ok(format!("The copy is already complete.\n{next_step}\n"));
     }
+
     require_usable(&mut target).await?;
     require_alone_at(url).await?;
     target.begin().await.context("the new database")?;
     let rows = copy_all(&mut source, &mut target).await?;
+
     watch.require_nobody()?;
     ensure!(
         source.data_version().await? == version,
@@ -68,26 +75,28 @@ pub async fn migrate_to(args: MigrateArgs) -> Result<String> {
 
 async fn require_usable(target: &mut Target) -> Result<()> {
     let (encoding, may_create) = target.properties().await?;
-    // SQL_ASCII stores any bytes.
+    // `SQL_ASCII` is acceptable because it stores arbitrary bytes.
     let holds_any_text = ["UTF8", "SQL_ASCII"].contains(&encoding.as_str());
     ensure!(holds_any_text, "the new database has the encoding {encoding}; create it with UTF8");
     ensure!(may_create, "this user cannot create tables in the new database; make it the owner");
     Ok(())
 }
 
-/// Returns the number of rows.
+/// Copies and verifies all tables, and returns the total number of rows.
 async fn copy_all(source: &mut Source, target: &mut Target) -> Result<u64> {
     let names = source.table_names().await?;
     let tables = target.tables(&names).await?;
     for name in names.iter().filter(|name| tables.iter().all(|table| table.name != **name)) {
         report(&format!("{name}: left out, because it belongs to another program"));
     }
+
     let mut checksums = Vec::new();
     for (index, table) in tables.iter().enumerate() {
         let label = format!("[{}/{}] {}", index + 1, tables.len(), table.name);
         let copied = copy(source, target, table, &label).await;
         checksums.push(copied.with_context(|| format!("copying {}", table.name))?);
     }
+
     report("verifying the copy");
     for (table, checksum) in tables.iter().zip(&checksums) {
         let is_same = target.checksum(table).await? == *checksum;
@@ -108,6 +117,7 @@ async fn copy(
         report(&format!("{label}: {}", if rows == 0 { "empty" } else { "already copied" }));
         return Ok(present);
     }
+
     let mut reported = clock::monotonic();
     let progress = |done| {
         if reported.elapsed() >= COPY_PROGRESS {
@@ -130,6 +140,6 @@ async fn is_same(source: &mut Source, target: &mut Target) -> Result<bool> {
 }
 
 fn report(line: &str) {
-    // The copy goes on if nobody reads its progress.
+    // Ignore write errors, so that the copy continues if standard error is closed.
     writeln!(std::io::stderr(), "{line}").ok();
 }

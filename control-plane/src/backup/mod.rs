@@ -1,25 +1,25 @@
-//! Backups of an installation: its database and its keys.
+//! Backup and restore of an installation's database and keys.
 //!
-//! A backup is one SQLite file, which anybody can read with `sqlite3`. With SQLite it has the whole
-//! database, from one snapshot. With PostgreSQL it has only the keys, because `pg_dump` copies the
-//! database better. The table `hyperverge_backup` describes the file, and has the keys, encrypted
-//! with a passphrase.
+//! A backup is a single SQLite file that anyone can read with `sqlite3`. For SQLite installations
+//! it contains a snapshot of the whole database. For PostgreSQL it contains only the keys, because
+//! `pg_dump` is better at copying the database. The `hyperverge_backup` table holds the backup's
+//! metadata and the keys, encrypted with a passphrase.
 //!
-//! | file | does |
+//! | Module | Purpose |
 //! |---|---|
-//! | `commands` | the options and the output of the commands |
-//! | `passphrase` | reads the passphrase |
-//! | `keys` | encrypts the keys |
-//! | `facts` | reads and writes the table `hyperverge_backup` |
-//! | `fingerprints` | reads which keys a database needs |
-//! | `create` | `backup`: writes the file |
-//! | `restore` | `restore`: checks the file and puts it in place |
-//! | `place` | moves files, and sets their owners and modes |
-//! | `settle` | prepares a restored database before it runs again |
-//! | `other_sessions` | finds out who else uses the database |
-//! | `postgres` | builds the commands for `pg_dump` and `pg_restore` |
+//! | `commands` | Command options and output |
+//! | `passphrase` | Reads the passphrase |
+//! | `keys` | Encrypts the keys |
+//! | `manifest` | Reads and writes the `hyperverge_backup` table |
+//! | `fingerprints` | Determines which keys a database needs |
+//! | `create` | `backup`: writes the backup file |
+//! | `restore` | `restore`: validates and installs a backup |
+//! | `fs_util` | Moves files and sets their owners and permissions |
+//! | `post_restore` | Prepares a restored database for use |
+//! | `other_sessions` | Detects other users of the database |
+//! | `postgres` | Builds `pg_dump` and `pg_restore` command lines |
 //! | `migrate` | `migrate-to`: copies an installation into PostgreSQL |
-//! | `rotate` | `rotate-wrapping-key`: encrypts stored credentials with another key |
+//! | `rotate` | `rotate-wrapping-key`: re-encrypts stored credentials |
 
 pub mod commands;
 mod create;
@@ -51,7 +51,7 @@ use hyperverge_control_store::StoreError;
 use std::io;
 use std::path::{Path, PathBuf};
 
-/// Why a backup was not created or restored.
+/// An error that occurred while creating or restoring a backup.
 #[derive(Debug, thiserror::Error)]
 pub enum BackupError {
     #[error("{}", .path.display())]
@@ -71,7 +71,7 @@ pub enum BackupError {
         "the backup needs about {} MiB and {} has {} MiB free", .needed >> 20, .dir.display(), .free >> 20
     )]
     Space { dir: PathBuf, needed: u64, free: u64 },
-    #[error("{what}")]
+    #[error("{context}")]
     Database {
         what: String,
         #[source]
@@ -85,7 +85,7 @@ pub enum BackupError {
     OtherKey(&'static str),
     #[error(transparent)]
     Passphrase(#[from] PassphraseError),
-    #[error("{}: {why}", .path.display())]
+    #[error("{}: {reason}", .path.display())]
     Unusable { path: PathBuf, why: String },
     #[error(transparent)]
     InUse(#[from] InUse),

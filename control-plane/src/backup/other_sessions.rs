@@ -1,7 +1,7 @@
-//! Finds out who else uses the database.
+//! Detects other processes that are using the database.
 //!
-//! With SQLite, every open connection holds a lock on the file, and the kernel says which process
-//! holds it. With PostgreSQL, the server lists its sessions.
+//! Every open SQLite connection holds a file lock, whose owner the kernel can report. PostgreSQL
+//! lists its sessions in `pg_stat_activity`.
 
 use super::place::sqlite_file;
 use super::{BackupError, io_error, postgres};
@@ -18,7 +18,8 @@ use url::Url;
 
 const LOOK_AGAIN: Duration = Duration::from_millis(200);
 
-/// The sessions of this user in this database, without those of [`labelled`] URLs.
+/// Selects the current user's sessions in this database, excluding our own, which are tagged by
+/// [`with_application_name`].
 const SESSIONS: &str = "SELECT COALESCE(host(client_addr), 'this host') AS address,
         CAST(pid AS BIGINT) AS pid
     FROM pg_stat_activity
@@ -27,10 +28,10 @@ const SESSIONS: &str = "SELECT COALESCE(host(client_addr), 'this host') AS addre
         AND application_name <> current_setting('application_name')
     ORDER BY pid LIMIT 5";
 
-/// Another process uses the database.
+/// The error returned when another process is using the database.
 #[derive(Debug, thiserror::Error)]
 pub enum InUse {
-    #[error("{who} uses the database {database}; stop the control plane first")]
+    #[error("{process} uses the database {database}; stop the control plane first")]
     Sqlite { who: String, database: String },
     #[error(
         "the database has other sessions ({0}); stop every control plane first, and close the connections of a pooler"
@@ -38,7 +39,7 @@ pub enum InUse {
     Postgres(String),
 }
 
-/// Fails while a control plane or another program has the database open.
+/// Fails if a control plane or any other process has the database open.
 pub(crate) async fn require_alone(settings: &Settings) -> Result<(), BackupError> {
     require_alone_at(settings.database.url.expose()).await
 }
@@ -47,24 +48,26 @@ pub(super) async fn require_alone_at(url: &str) -> Result<(), BackupError> {
     if let Some(file) = sqlite_file(url) {
         return if file.exists() { Watch::sqlite(&file)?.require_nobody() } else { Ok(()) };
     }
+
     let mut server = postgres::connect(&labelled(url)).await?;
     let began = clock::monotonic();
     loop {
         let others = sessions(&mut server).await.map_err(super::database_error("database.url"))?;
         match others {
             None => return server.close().await.map_err(super::database_error("database.url")),
-            // The server needs a moment to notice that a process has ended.
+            // Retry briefly, because the server takes a moment to notice that a process has exited.
             Some(_) if began.elapsed() < SESSIONS_END => tokio::time::sleep(LOOK_AGAIN).await,
             Some(others) => return Err(InUse::Postgres(others).into()),
         }
     }
 }
 
-/// Adds an application name to PostgreSQL URLs, to tell their sessions from others.
+/// Adds an application name to PostgreSQL URLs, so that this process can identify its own sessions.
 pub(super) fn labelled(urls: &str) -> String {
     if !urls.starts_with("postgres") {
         return urls.to_owned();
     }
+
     let name = format!("hyperverge-maintenance-{}", std::process::id());
     let label = |text: String| {
         let Ok(mut url) = Url::parse(&text) else { return text };
@@ -83,11 +86,13 @@ async fn sessions(server: &mut PgConnection) -> Result<Option<String>, sqlx::Err
     Ok((!others.is_empty()).then(|| others.join(", ")))
 }
 
-/// Like [`require_alone`], in a transaction of a store that was opened with [`labelled`] URLs.
+/// Like [`ensure_not_in_use`], but runs in a transaction. The store's URL must come from
+/// [`with_application_name`].
 pub(super) async fn require_no_sessions(tx: &mut Tx) -> Result<(), BackupError> {
     let began = clock::monotonic();
     loop {
-        // Without this, the transaction would always see the sessions of the first query.
+        // Clear the statistics snapshot, or the transaction would keep seeing the sessions from its
+        // first query.
         tx.fetch_all("SELECT 1 AS n FROM pg_stat_clear_snapshot()", params![]).await?;
         let rows = tx.fetch_all(SESSIONS, params![]).await?;
         let Some(row) = rows.first() else { return Ok(()) };
@@ -99,10 +104,10 @@ pub(super) async fn require_no_sessions(tx: &mut Tx) -> Result<(), BackupError> 
     }
 }
 
-/// Finds out who has a SQLite file open.
+/// Detects whether another process has a SQLite file open.
 ///
-/// When this process closes the file, it loses all its locks on it. So create this before you open
-/// the database, and drop it after.
+/// Closing any handle to a file releases all of the process's locks on that file. Create the probe
+/// before opening the database, and drop it only after closing the database.
 pub(super) struct Watch {
     path: PathBuf,
     handle: File,
@@ -110,12 +115,12 @@ pub(super) struct Watch {
 
 impl Watch {
     pub(super) fn sqlite(path: &Path) -> Result<Self, BackupError> {
-        // Opened for writing, to ask which process would block a writer.
+        // Write access is needed to query which process would block a writer.
         let handle = File::options().read(true).write(true).open(path).map_err(io_error(path))?;
         Ok(Self { path: path.to_owned(), handle })
     }
 
-    /// Fails while another process has the file open.
+    /// Fails if another process has the file open.
     pub(super) fn require_nobody(&self) -> Result<(), BackupError> {
         match sqlite_user(&self.handle).map_err(io_error(&self.path))? {
             None => Ok(()),

@@ -1,7 +1,8 @@
-//! Reads the passphrase of a backup.
+//! Reads the backup passphrase.
 //!
-//! The first source that exists counts: `--passphrase-file`, `HYPERVERGE_BACKUP_PASSPHRASE`,
-//! `HYPERVERGE_BACKUP_PASSPHRASE_FILE`, standard input if it is not a terminal, a prompt.
+//! The sources, in order of precedence, are `--passphrase-file`, `HYPERVERGE_BACKUP_PASSPHRASE`,
+//! `HYPERVERGE_BACKUP_PASSPHRASE_FILE`, standard input if it isn't a terminal, and an interactive
+//! prompt.
 
 use crate::limits::{PASSPHRASE_MAX_BYTES, PASSPHRASE_MIN_CHARS};
 use rustix::termios::{LocalModes, OptionalActions, tcgetattr, tcsetattr};
@@ -12,7 +13,7 @@ use std::path::{Path, PathBuf};
 const VARIABLE: &str = "HYPERVERGE_BACKUP_PASSPHRASE";
 const FILE_VARIABLE: &str = "HYPERVERGE_BACKUP_PASSPHRASE_FILE";
 
-/// Why there is no passphrase.
+/// An error that occurred while reading or validating a passphrase.
 #[derive(Debug, thiserror::Error)]
 pub enum PassphraseError {
     #[error(
@@ -35,12 +36,12 @@ pub enum PassphraseError {
     Input(#[source] io::Error),
 }
 
-/// The passphrase that encrypts the keys of a backup.
+/// The passphrase used to encrypt the keys in a backup.
 #[derive(Clone)]
 pub struct Passphrase(String);
 
 impl Passphrase {
-    /// Checks the length. One line end after the text is removed.
+    /// Validates the length of `text`, after removing one trailing line ending.
     pub fn new(text: &str) -> Result<Self, PassphraseError> {
         let text = text.strip_suffix('\n').unwrap_or(text);
         let text = text.strip_suffix('\r').unwrap_or(text);
@@ -52,7 +53,8 @@ impl Passphrase {
         }
     }
 
-    /// Reads the passphrase from the first source that exists. A prompt asks twice if `is_new`.
+    /// Reads the passphrase from the first available source. If `confirm` is set, an interactive
+    /// prompt asks for it twice.
     pub fn read(file: Option<&Path>, is_new: bool) -> Result<Self, PassphraseError> {
         if let Some(path) = file {
             return Self::from_file(path);
@@ -63,10 +65,12 @@ impl Passphrase {
         if let Some(path) = std::env::var_os(FILE_VARIABLE) {
             return Self::from_file(Path::new(&path));
         }
+
         let input = io::stdin();
         if !input.is_terminal() {
             return Self::new(&line(input.lock()).map_err(PassphraseError::Input)?);
         }
+
         let typed = Self::new(&ask("Passphrase of the backup: ").map_err(PassphraseError::Input)?)?;
         if is_new && ask("Once more: ").map_err(PassphraseError::Input)? != typed.0 {
             return Err(PassphraseError::Differ);
@@ -90,14 +94,14 @@ impl std::fmt::Debug for Passphrase {
     }
 }
 
-/// Reads the first line, up to the longest passphrase.
+/// Reads the first line of `input`, bounded by the maximum passphrase length.
 fn line(input: impl BufRead) -> io::Result<String> {
     let mut text = String::new();
     input.take(PASSPHRASE_MAX_BYTES as u64 + 3).read_line(&mut text)?;
     Ok(text)
 }
 
-/// Asks at the terminal, without showing what is typed.
+/// Prompts for a line of input on the terminal, with echo disabled.
 fn ask(question: &str) -> io::Result<String> {
     let mut out = io::stderr();
     let input = io::stdin();
@@ -105,7 +109,8 @@ fn ask(question: &str) -> io::Result<String> {
     let mut hidden = shown.clone();
     hidden.local_modes.remove(LocalModes::ECHO);
     tcsetattr(&input, OptionalActions::Flush, &hidden)?;
-    // Ask only now, because the line above discards earlier input.
+
+    // Print the prompt after `tcsetattr`, which discards any pending input.
     write!(out, "{question}").and_then(|()| out.flush()).ok();
     let typed = line(input.lock());
     tcsetattr(&input, OptionalActions::Flush, &shown)?;

@@ -1,6 +1,8 @@
-//! Moves files into their place: complete, synced, and readable by the service.
+//! Filesystem helpers that install files atomically and durably, with permissions that let the
+//! service read them.
 //!
-//! Nothing is deleted. Earlier files are kept beside the new ones as `….before-restore-<time>`.
+//! Replaced files are never deleted, but are kept next to the new ones as
+//! `….before-restore-<time>`.
 
 use super::{BackupError, io_error};
 use hyperverge_control_base::keys::KeyFile;
@@ -12,21 +14,21 @@ use std::os::unix::fs::{DirBuilderExt, MetadataExt, OpenOptionsExt, PermissionsE
 use std::path::{Path, PathBuf};
 use std::str::FromStr;
 
-/// The file of a `sqlite:` URL.
+/// Returns the path in a `sqlite:` URL, or `None` for any other URL.
 pub(super) fn sqlite_file(url: &str) -> Option<PathBuf> {
     let options =
         url.starts_with("sqlite:").then(|| SqliteConnectOptions::from_str(url).ok())??;
     Some(options.get_filename().to_owned())
 }
 
-/// `path` with `ending` appended to its name.
+/// Returns `path` with `suffix` appended to the file name.
 pub(super) fn beside(path: &Path, ending: &str) -> PathBuf {
     let mut name = path.as_os_str().to_owned();
     name.push(ending);
     PathBuf::from(name)
 }
 
-/// The folder of `path`.
+/// Returns the directory containing `path`, or `.` for a bare file name.
 fn parent(path: &Path) -> &Path {
     path.parent().filter(|dir| !dir.as_os_str().is_empty()).unwrap_or(Path::new("."))
 }
@@ -36,7 +38,8 @@ pub(super) fn sync_parent(path: &Path) -> Result<(), BackupError> {
     File::open(dir).and_then(|dir| dir.sync_all()).map_err(io_error(dir))
 }
 
-/// Locks the folder while the returned file is open. Fails if another restore works there.
+/// Locks the parent directory until the returned handle is dropped. Fails if another restore holds
+/// the lock.
 pub(super) fn lock_parent(path: &Path) -> Result<File, BackupError> {
     let dir = parent(path);
     let handle = File::open(dir).map_err(io_error(dir))?;
@@ -50,7 +53,7 @@ pub(super) fn lock_parent(path: &Path) -> Result<File, BackupError> {
     }
 }
 
-/// Fails if the disk has too little space.
+/// Fails if the filesystem containing `path` has fewer than `needed` bytes free.
 pub(super) fn require_space(path: &Path, needed: u64) -> Result<(), BackupError> {
     let dir = parent(path);
     let disk = statvfs(dir).map_err(|error| io_error(dir)(error.into()))?;
@@ -61,7 +64,7 @@ pub(super) fn require_space(path: &Path, needed: u64) -> Result<(), BackupError>
     Ok(())
 }
 
-/// Creates the folder for `path`, readable only by its owner.
+/// Creates the parent directories of `path`, accessible only to their owner.
 pub(super) fn make_parent(path: &Path) -> Result<(), BackupError> {
     let dir = parent(path);
     if dir.exists() {
@@ -72,13 +75,13 @@ pub(super) fn make_parent(path: &Path) -> Result<(), BackupError> {
     give(dir)
 }
 
-/// If root created `path`, gives it to the owner of its folder, because the service runs as that
-/// user.
+/// When running as root, transfers ownership of `path` to the owner of its directory, which is the
+/// user that the service runs as.
 pub(super) fn give(path: &Path) -> Result<(), BackupError> {
     give_as(path, parent(path))
 }
 
-/// If root created `path`, gives it to the owner of `like`.
+/// When running as root, transfers ownership of `path` to the owner of `reference`.
 pub(super) fn give_as(path: &Path, like: &Path) -> Result<(), BackupError> {
     if !rustix::process::geteuid().is_root() {
         return Ok(());
@@ -87,7 +90,7 @@ pub(super) fn give_as(path: &Path, like: &Path) -> Result<(), BackupError> {
     chown(path, Some(owner.uid()), Some(owner.gid())).map_err(io_error(path))
 }
 
-/// Those of `files` that exist in `dir` with another text.
+/// Returns the key files that already exist in `dir` with different contents.
 pub(super) fn different<'a>(dir: &Path, files: &'a [KeyFile]) -> Vec<&'a KeyFile> {
     let differs = |file: &&KeyFile| match fs::read_to_string(dir.join(file.name)) {
         Ok(text) => text.trim() != file.text.trim(),
@@ -96,7 +99,8 @@ pub(super) fn different<'a>(dir: &Path, files: &'a [KeyFile]) -> Vec<&'a KeyFile
     files.iter().filter(differs).collect()
 }
 
-/// Puts the key files into `dir`. Existing ones with another text are kept in the folder `aside`.
+/// Writes the key files to `dir`, first saving any conflicting files in the `archive_name`
+/// subdirectory.
 pub(super) fn put_keys(dir: &Path, files: &[KeyFile], aside: &str) -> Result<(), BackupError> {
     for file in different(dir, files) {
         let old = dir.join(file.name);
@@ -111,7 +115,7 @@ pub(super) fn put_keys(dir: &Path, files: &[KeyFile], aside: &str) -> Result<(),
     write_keys(dir, files)
 }
 
-/// Replaces these key files in `dir`, each by one rename.
+/// Writes the key files to `dir`, replacing each one with an atomic rename.
 pub(crate) fn write_keys(dir: &Path, files: &[KeyFile]) -> Result<(), BackupError> {
     make_parent(&dir.join("key"))?;
     for file in files {
@@ -125,6 +129,7 @@ pub(crate) fn write_keys(dir: &Path, files: &[KeyFile]) -> Result<(), BackupErro
             new.set_permissions(fs::Permissions::from_mode(file.mode))?;
             new.sync_all()
         };
+
         write().map_err(io_error(&draft))?;
         give(&draft)?;
         fs::rename(&draft, &path).map_err(io_error(&path))?;
@@ -132,24 +137,27 @@ pub(crate) fn write_keys(dir: &Path, files: &[KeyFile]) -> Result<(), BackupErro
     sync_parent(&dir.join("key"))
 }
 
-/// Replaces the SQLite file `old` by `new`, and keeps it as `aside`. At every moment, one of the
-/// two is in place.
+/// Replaces the SQLite file `old` with `new`, keeping the old file at `archive_path`. One of the
+/// two databases is in place at all times.
 pub(super) fn put_database(new: &Path, old: &Path, aside: &Path) -> Result<(), BackupError> {
     if old.exists() {
         let linked = fs::hard_link(old, aside).or_else(|error| match error.kind() {
             io::ErrorKind::AlreadyExists => Err(error),
-            // Not every file system has hard links.
+            // Fall back to a rename, because not all filesystems support hard links.
             _ => fs::rename(old, aside),
         });
         linked.map_err(io_error(aside))?;
     }
-    // A damaged database may have left these files, which must not be applied to the new one.
+
+    // Move any journal files left by a damaged database, so that SQLite doesn't apply them to the
+    // new one.
     for ending in ["-wal", "-shm", "-journal"] {
         let left = beside(old, ending);
         if left.exists() {
             fs::rename(&left, beside(aside, ending)).map_err(io_error(&left))?;
         }
     }
+
     fs::rename(new, old).map_err(io_error(old))?;
     sync_parent(old)
 }

@@ -1,5 +1,5 @@
-//! The commands for `pg_dump` and `pg_restore`, and queries to a server without creating tables, as
-//! [`hyperverge_control_store::Store::open`] would.
+//! Builds `pg_dump` and `pg_restore` command lines, and connects to PostgreSQL. Unlike
+//! [`hyperverge_control_store::Store::open`], connecting here doesn't create any tables.
 
 use super::{BackupError, database_error};
 use hyperverge_control_base::settings::postgres_urls;
@@ -9,13 +9,14 @@ use sqlx::postgres::PgConnection;
 use std::path::Path;
 use url::Url;
 
-/// The command that dumps the database. It asks for the password.
+/// Returns the `pg_dump` command line for the database. The password is omitted, so `pg_dump`
+/// prompts for it.
 pub(super) fn dump_command(urls: &str, file: &Path) -> String {
     let dump = quoted(&dump_name(file));
     format!("pg_dump --format=custom --file={dump} {}", quoted(&without_password(urls)))
 }
 
-/// The command that loads the dump into an empty database.
+/// Returns the `pg_restore` command line that loads the dump into an empty database.
 pub(super) fn load_command(urls: &str, file: &Path) -> String {
     let (dump, url) = (quoted(&dump_name(file)), quoted(&without_password(urls)));
     format!("pg_restore --no-owner --exit-on-error --single-transaction --dbname={url} {dump}")
@@ -25,12 +26,13 @@ fn dump_name(file: &Path) -> String {
     format!("{}.pgdump", file.display())
 }
 
-/// The first of the URLs, without its password.
+/// Returns the first URL in `urls`, with the password removed.
 fn without_password(urls: &str) -> String {
     let first = postgres_urls::urls(urls).into_iter().next().unwrap_or_default();
     let Ok(mut url) = Url::parse(&first) else { return "postgres://…".to_owned() };
-    // This fails only if a URL cannot have a password.
+    // Ignore the error, which only occurs for URLs that can't have a password.
     url.set_password(None).ok();
+
     let kept: Vec<(String, String)> = url
         .query_pairs()
         .filter_map(|(key, value)| Some((for_libpq(&key)?.to_owned(), value.into())))
@@ -42,7 +44,8 @@ fn without_password(urls: &str) -> String {
     url.into()
 }
 
-/// The name of a URL parameter for `pg_dump` and `pg_restore`; `None` if they do not accept it.
+/// Translates a URL parameter name for `pg_dump` and `pg_restore`. Returns `None` if the parameter
+/// must be omitted.
 fn for_libpq(key: &str) -> Option<&str> {
     match key {
         "password" | "statement-cache-capacity" => None,
@@ -54,13 +57,12 @@ fn for_libpq(key: &str) -> Option<&str> {
     }
 }
 
-/// A quoted word for a POSIX shell.
+/// Quotes `word` for a POSIX shell.
 fn quoted(word: &str) -> String {
     format!("'{}'", word.replace('\'', r"'\''"))
 }
 
-/// Connects to the server that accepts writes. A standby does not list the sessions of control
-/// planes.
+/// Connects to the primary server, because a standby doesn't list the control planes' sessions.
 pub(super) async fn connect(urls: &str) -> Result<PgConnection, BackupError> {
     let failed = || database_error("database.url");
     let servers = postgres_urls::servers(urls).map_err(failed())?;

@@ -1,13 +1,13 @@
-//! The result of encrypting all secrets with another key.
+//! The result of re-encrypting all secrets with a new key.
 
 use hyperverge_control_core::ids::OrganisationId;
 use uuid::Uuid;
 
-/// What was encrypted again, and what was not.
+/// The number of secrets that were re-encrypted, and the secrets that couldn't be.
 #[derive(Debug, Default)]
 pub struct Resealed {
     pub count: u64,
-    /// What no old key could decrypt. It stays unchanged.
+    /// Secrets that no old key could decrypt, and that were left unchanged.
     pub unreadable: Vec<Unreadable>,
 }
 
@@ -15,13 +15,13 @@ pub struct Resealed {
 #[derive(Debug, PartialEq, Eq, PartialOrd, Ord)]
 pub struct Unreadable {
     pub kind: SecretKind,
-    /// The name of what it belongs to.
+    /// Name of the resource that owns the secret.
     pub name: String,
     pub organisation: OrganisationId,
     pub id: Uuid,
 }
 
-/// What a stored secret belongs to.
+/// The kind of resource that owns a stored secret.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
 pub enum SecretKind {
     Channel,
@@ -35,7 +35,7 @@ pub enum SecretKind {
 }
 
 impl Resealed {
-    /// The lines for the operator.
+    /// Formats the report as lines of output for the operator.
     pub fn lines(&self) -> Vec<String> {
         let mut lines =
             vec![format!("Stored credentials encrypted with a new key: {}", self.count)];

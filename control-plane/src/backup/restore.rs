@@ -1,8 +1,8 @@
 //! Restores a backup.
 //!
-//! Everything is checked and prepared beside the present files. Then the keys are replaced, and
-//! last the database, by one rename. A control plane that starts in between refuses the keys. If
-//! the process is killed, run `restore` again.
+//! The backup is first validated and prepared next to the existing files. The keys are then
+//! replaced, followed by the database in a single rename. A control plane that starts between those
+//! two steps rejects the keys. If the process is killed, run `restore` again.
 
 use super::facts::{self, Facts, Holds};
 use super::other_sessions::{Watch, require_alone};
@@ -22,18 +22,18 @@ use std::fs::{self, File};
 use std::os::unix::fs::PermissionsExt;
 use std::path::{Path, PathBuf};
 
-/// What [`restore`] did.
+/// The result of a successful [`restore`].
 #[derive(Debug)]
 pub struct Restored {
-    /// When the backup was created, RFC 3339.
+    /// When the backup was created, in RFC 3339 format.
     pub made_at: String,
     pub settled: Settled,
-    /// Where the earlier files are kept.
+    /// Paths at which the replaced files were preserved.
     pub kept: Vec<PathBuf>,
 }
 
-/// Restores the backup `file` to the places in `settings`. With `replace`, existing files are kept
-/// beside the new ones.
+/// Restores the backup `file` to the locations in `settings`. If `replace` is set, existing files
+/// are replaced and kept next to the new ones.
 pub async fn restore(
     settings: &Settings,
     file: &Path,
@@ -44,11 +44,13 @@ pub async fn restore(
     let facts = Facts::read(file).await?;
     let keys = facts.keys.open(passphrase).ok().and_then(|texts| texts.to_keys());
     let keys = keys.ok_or_else(|| unusable("the passphrase is wrong, or the file is damaged"))?;
+
     let made_at = utc(facts.created_at.as_millis()).strftime("%Y-%m-%dT%H:%M:%SZ").to_string();
     let aside =
         utc(clock::wall_ms().as_millis()).strftime("before-restore-%Y%m%dT%H%M%S%3fZ").to_string();
     let files = key_files(settings, &keys)?;
     let place = Place { settings, file, files, replace, aside };
+
     let (settled, kept) = match (facts.holds, sqlite_file(settings.database.url.expose())) {
         (Holds::Database, Some(database)) => place.sqlite(&facts, &database).await?,
         (Holds::Keys, None) => place.postgres(&keys).await?,
@@ -64,8 +66,8 @@ pub async fn restore(
     Ok(Restored { made_at, settled, kept })
 }
 
-/// The key files to write. A key that the configuration gives as text must be the same as the
-/// backup's.
+/// Returns the key files to write. Fails if a key set inline in the configuration doesn't match the
+/// backup.
 fn key_files(settings: &Settings, keys: &Keys) -> Result<Vec<KeyFile>, BackupError> {
     let mut files = Vec::new();
     for kind in KeyKind::ALL {
@@ -74,9 +76,11 @@ fn key_files(settings: &Settings, keys: &Keys) -> Result<Vec<KeyFile>, BackupErr
             files.extend(KeyFile::all(kind, &seeds));
             continue;
         }
+
         let given = keys::read(settings, kind);
         let given = given.map_err(|error| BackupError::Refused(telemetry::chain(&error)))?;
-        // The backup may also have retired keys, which the configuration has dropped since.
+        // One match is enough, because the backup may contain keys that have since been retired and
+        // removed from the configuration.
         if !seeds.iter().any(|seed| given.contains(seed)) {
             return Err(BackupError::Refused(format!(
                 "keys.{kind} of this configuration is not the backup's {kind} key; remove it, and \
@@ -87,13 +91,13 @@ fn key_files(settings: &Settings, keys: &Keys) -> Result<Vec<KeyFile>, BackupErr
     Ok(files)
 }
 
-/// Where the backup goes.
+/// The source, destination and options of a restore.
 struct Place<'a> {
     settings: &'a Settings,
     file: &'a Path,
     files: Vec<KeyFile>,
     replace: bool,
-    /// The name under which the present files are kept.
+    /// The suffix or directory name under which replaced files are preserved.
     aside: String,
 }
 
@@ -107,6 +111,7 @@ impl Place<'_> {
         let mut kept = self.refuse_to_replace(database.exists().then_some(database))?;
         place::make_parent(database)?;
         let _alone = place::lock_parent(database)?;
+
         let draft = beside(database, ".restoring");
         let settled = self.prepare(facts, &draft).await?;
         if database.exists() {
@@ -114,6 +119,7 @@ impl Place<'_> {
             Watch::sqlite(database)?.require_nobody()?;
             place::give_as(&draft, database)?;
         }
+
         place::put_keys(&self.settings.keys_dir(), &self.files, &self.aside)?;
         let aside = beside(database, &format!(".{}", self.aside));
         if database.exists() {
@@ -123,9 +129,9 @@ impl Place<'_> {
         Ok((settled, kept))
     }
 
-    /// Copies the backup to `draft`, checks it and prepares it.
+    /// Copies the backup to `staging_path`, verifies the copy and prepares it for use.
     async fn prepare(&self, facts: &Facts, draft: &Path) -> Result<Settled, BackupError> {
-        // Remove what an interrupted restore left.
+        // Remove any files left by an interrupted restore.
         remove(draft);
         let size = fs::metadata(self.file).map_err(io_error(self.file))?.len();
         place::require_space(draft, size + BACKUP_SPARE_BYTES)?;
@@ -141,11 +147,13 @@ impl Place<'_> {
         fs::copy(self.file, draft).map_err(io_error(draft))?;
         let private = fs::Permissions::from_mode(0o600);
         fs::set_permissions(draft, private).map_err(io_error(draft))?;
+
         let checked =
             check(draft).await.map_err(database_error(self.file.display().to_string()))?;
         if checked != "ok" {
             return Err(unusable(format!("is damaged: {checked}")));
         }
+
         let store = match Store::open(&format!("sqlite://{}", draft.display())).await {
             Err(StoreError::Migrate(MigrateError::VersionMissing(_))) => {
                 return Err(unusable(facts::newer(&facts.program_version)));
@@ -155,6 +163,7 @@ impl Place<'_> {
         let settled = settle(&store).await;
         store.close().await;
         let settled = settled?;
+
         place::give(draft)?;
         File::open(draft).and_then(|file| file.sync_all()).map_err(io_error(draft))?;
         Ok(settled)
@@ -175,6 +184,7 @@ impl Place<'_> {
                  load the dump that was made with this backup"
             )));
         }
+
         require_alone(self.settings).await?;
         let kept = self.refuse_to_replace(None)?;
         let store = Store::open(url).await?;
@@ -185,8 +195,8 @@ impl Place<'_> {
         Ok((settled, kept))
     }
 
-    /// Fails if other data exists, unless the operator wants to replace it. Returns where the
-    /// present keys are kept.
+    /// Fails if the restore would overwrite existing data and `replace` isn't set. Returns the
+    /// directory in which any replaced keys will be preserved.
     fn refuse_to_replace(&self, database: Option<&Path>) -> Result<Vec<PathBuf>, BackupError> {
         let dir = self.settings.keys_dir();
         let others = place::different(&dir, &self.files);
@@ -202,15 +212,17 @@ impl Place<'_> {
     }
 }
 
-/// Deletes a database that nobody uses, with SQLite's files beside it.
+/// Deletes an unused SQLite database and its journal files.
 fn remove(database: &Path) {
     for ending in ["", "-wal", "-shm", "-journal"] {
         fs::remove_file(beside(database, ending)).ok();
     }
 }
 
-/// The errors that SQLite finds in a file, or `ok`. It does not compare indexes with their tables,
-/// which can take hours. The backup wrote both again, so they match.
+/// Runs SQLite's quick integrity check, and returns the errors found or `ok`.
+///
+/// A full check would also compare indexes with their tables, which can take hours. That is
+/// unnecessary because creating the backup rewrote both.
 async fn check(file: &Path) -> Result<String, sqlx::Error> {
     let mut file = facts::open(file).await?;
     let found: Vec<String> =
@@ -219,8 +231,8 @@ async fn check(file: &Path) -> Result<String, sqlx::Error> {
     Ok(found.join("; "))
 }
 
-/// Writes the journal of the present database into its file, so that one file has everything. A
-/// damaged database stays as it is, and is kept with its journal.
+/// Checkpoints the existing database, so that all its data is in one file. A damaged database is
+/// left unchanged, and is preserved along with its journal.
 async fn fold_journal(database: &Path) {
     let options =
         SqliteConnectOptions::new().filename(database).journal_mode(SqliteJournalMode::Delete);

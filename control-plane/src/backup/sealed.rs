@@ -1,7 +1,8 @@
-//! Encrypts every encrypted column with another wrapping key.
+//! Re-encrypts every encrypted column with a new wrapping key.
 //!
-//! Control planes may run meanwhile, so a value is only replaced if it is still the one that was read.
-//! To encrypt another column, add a [`Column`], or a function like [`answers`], to [`everything`].
+//! Control planes may be running concurrently, so a value is only replaced if it hasn't changed
+//! since it was read. To support a new column, extend [`reencrypt_all`] with an [`EncryptedColumn`]
+//! or a function like [`reencrypt_cached_responses`].
 
 use super::{Resealed, SecretKind, Unreadable};
 use base64::Engine;
@@ -22,7 +23,7 @@ use hyperverge_control_store::specs::sealed_spec_place;
 use hyperverge_control_store::{StoreError, Tx, params, status_subscribers};
 use uuid::Uuid;
 
-/// The old and the new wrapping key.
+/// The old and new wrapping keys.
 pub(crate) struct Rekey<'a> {
     pub(crate) old: &'a Keys,
     pub(crate) new: &'a Keys,
@@ -34,7 +35,7 @@ impl Rekey<'_> {
     }
 }
 
-/// Handles every encrypted column.
+/// Re-encrypts every encrypted column in the database.
 pub(crate) async fn everything(tx: &mut Tx, rekey: &Rekey<'_>) -> Result<Resealed, StoreError> {
     let mut resealed = Resealed::default();
     let done = &mut resealed;
@@ -51,23 +52,26 @@ pub(crate) async fn everything(tx: &mut Tx, rekey: &Rekey<'_>) -> Result<Reseale
     ] {
         named(tx, rekey, done, &column).await?;
     }
-    // Nobody waits for these answers any more.
+
+    // Delete test runs instead of re-encrypting them, since no client is still waiting for their
+    // results.
     tx.execute("DELETE FROM trials", params![]).await?;
     answers(tx, rekey, done).await?;
     subscribers(tx, rekey, done).await?;
     revisions(tx, rekey, done).await?;
     parts(tx, rekey, done).await?;
+
     resealed.unreadable.sort();
     resealed.unreadable.dedup();
     Ok(resealed)
 }
 
-/// A column of a table whose rows have an id and a name.
+/// An encrypted column in a table whose rows have an ID and a name.
 struct Column {
     kind: SecretKind,
     read: &'static str,
     write: &'static str,
-    /// The purpose and row to which the encryption binds the value.
+    /// Returns the encryption context, which binds a ciphertext to its purpose and row.
     place: fn(OrganisationId, Uuid) -> String,
 }
 
@@ -169,18 +173,19 @@ async fn named(
     Ok(())
 }
 
-/// Answers to create requests, which may contain a secret that is shown once. They are kept for a
-/// day.
+/// Re-encrypts the responses to idempotent create requests. These are cached for a day, and may
+/// contain a secret that is only shown once.
 async fn answers(tx: &mut Tx, rekey: &Rekey<'_>, done: &mut Resealed) -> Result<(), StoreError> {
     const READ: &str = "SELECT organisation_id, idempotency_key, body FROM idempotency_keys
         WHERE body <> ''";
     const WRITE: &str = "UPDATE idempotency_keys SET body = $3
         WHERE organisation_id = $1 AND idempotency_key = $2";
+
     for row in tx.fetch_all(READ, params![]).await? {
         let organisation: OrganisationId = row.get("organisation_id")?;
         let key: String = row.get("idempotency_key")?;
         let sealed = STANDARD.decode(row.get::<String>("body")?).unwrap_or_default();
-        // An answer that cannot be decrypted is useless, and is deleted after its day.
+        // Skip responses that can't be decrypted, since they are unusable and expire within a day.
         if let Ok(sealed) = rekey.turn(&sealed_answer_place(organisation, &key), &sealed) {
             let values = params![organisation, key, STANDARD.encode(sealed)];
             done.count += tx.execute(WRITE, values).await?;
@@ -189,7 +194,7 @@ async fn answers(tx: &mut Tx, rekey: &Rekey<'_>, done: &mut Resealed) -> Result<
     Ok(())
 }
 
-/// Addresses of subscribers, and their hashes, which depend on the key too.
+/// Re-encrypts subscribers' addresses and recomputes their hashes, which also depend on the key.
 async fn subscribers(
     tx: &mut Tx,
     rekey: &Rekey<'_>,
@@ -209,8 +214,8 @@ async fn subscribers(
     Ok(())
 }
 
-/// Specifications of revisions that agents may need. A failure here is not reported, but one of the monitor's
-/// present specification is.
+/// Re-encrypts the monitor revisions that agents may still need. Decryption failures are ignored
+/// here, and only reported for a monitor's current spec.
 async fn revisions(tx: &mut Tx, rekey: &Rekey<'_>, done: &mut Resealed) -> Result<(), StoreError> {
     const READ: &str = "SELECT organisation_id, monitor_id, revision, sealed_spec
         FROM monitor_revisions WHERE sealed_spec IS NOT NULL
@@ -218,6 +223,7 @@ async fn revisions(tx: &mut Tx, rekey: &Rekey<'_>, done: &mut Resealed) -> Resul
         ORDER BY organisation_id, monitor_id, revision LIMIT 500";
     const WRITE: &str = "UPDATE monitor_revisions SET sealed_spec = $4
         WHERE organisation_id = $1 AND monitor_id = $2 AND revision = $3 AND sealed_spec = $5";
+
     let mut after = (OrganisationId::nil(), MonitorId::nil(), 0i64);
     loop {
         let rows = tx.fetch_all(READ, params![after.0, after.1, after.2]).await?;
@@ -235,8 +241,8 @@ async fn revisions(tx: &mut Tx, rekey: &Rekey<'_>, done: &mut Resealed) -> Resul
     }
 }
 
-/// Signed sets, which contain specifications. An agent whose set cannot be decrypted gets a new
-/// one.
+/// Re-encrypts signed assignment sets, which contain monitor specs. A set that can't be decrypted
+/// is reissued.
 async fn parts(tx: &mut Tx, rekey: &Rekey<'_>, done: &mut Resealed) -> Result<(), StoreError> {
     const READ: &str = "SELECT organisation_id, agent_id, part, sealed_payload
         FROM assignment_set_parts WHERE (organisation_id, agent_id, part) > ($1, $2, $3)
@@ -245,6 +251,7 @@ async fn parts(tx: &mut Tx, rekey: &Rekey<'_>, done: &mut Resealed) -> Result<()
         WHERE organisation_id = $1 AND agent_id = $2 AND part = $3 AND sealed_payload = $5";
     const ANEW: &str = "UPDATE assignment_sets SET issued_at = 0
         WHERE organisation_id = $1 AND agent_id = $2";
+
     let mut after = (OrganisationId::nil(), String::new(), 0i64);
     loop {
         let rows = tx.fetch_all(READ, params![after.0, &after.1, after.2]).await?;

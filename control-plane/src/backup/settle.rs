@@ -1,19 +1,19 @@
-//! Prepares a restored database before a control plane uses it.
+//! Prepares a restored database for use by a control plane.
 //!
-//! Time has passed since the backup, so pending notifications may be wrong:
+//! Pending notifications and other state may have become stale since the backup was taken:
 //!
-//! | in the backup | after the restore |
+//! | In the backup | After the restore |
 //! |---|---|
-//! | pending notifications | are dead letters, which people can resend |
-//! | updates for subscribers, and reports that wait or were due since | are not sent, because they probably were |
-//! | an old link key that no agent needs | is retired, because agents refuse it if it was retired since |
-//! | incidents that nobody was notified of | are resolved; the next checks open new ones if the targets still fail |
-//! | incidents that people know of | stay open; when a check succeeds, they resolve with one notification |
-//! | sign-ins, unused enrolment tokens | end, because they may have been revoked or used since |
-//! | assignment sets | are signed again at once |
-//! | gateways | count as stopped, so that agents get the full grace period to return |
+//! | Pending notifications | Become dead letters, which users can resend |
+//! | Subscriber updates, and queued or overdue reports | Dropped, as they were probably already sent |
+//! | An old link key that no agent needs | Retired, because agents reject it if it was retired after the backup |
+//! | Unnotified incidents | Resolved, and new ones open if the targets are still failing |
+//! | Notified incidents | Stay open until a check succeeds, then resolve with one notification |
+//! | Sessions and unused enrolment tokens | Expired, as they may since have been revoked or used |
+//! | Assignment sets | Re-signed immediately |
+//! | Gateways | Marked as stopped, so that agents get the full grace period to reconnect |
 //!
-//! Running it twice does no harm.
+//! The cleanup is idempotent.
 
 use crate::limits::UNSENT_PRINTED;
 use hyperverge_control_base::keys::{KeyKind, KeyState};
@@ -30,22 +30,23 @@ use hyperverge_control_store::{
 
 pub use hyperverge_control_store::outboxes::Unsent;
 
-/// The error of such a dead letter.
+/// The error recorded on pending notifications that a restore turns into dead letters.
 const WHY: &str =
     "not sent: it waited in a backup that was restored; resend it if it is still true";
 
-/// The notifications that were not sent.
+/// The result of cleaning up a restored database.
 #[derive(Debug, Clone, Default)]
 pub struct Settled {
-    /// The oldest ones, at most [`UNSENT_PRINTED`].
+    /// The oldest unsent notifications, up to [`MAX_UNSENT_LISTED`].
     pub unsent: Vec<Unsent>,
-    /// How many there are.
+    /// Total number of unsent notifications.
     pub count: i64,
-    /// Some agents knew only an old link key, so the control plane still shows that one.
+    /// Whether the control plane still presents an old link key, because some agents trust no other
+    /// key.
     pub has_old_link_key: bool,
 }
 
-/// Prepares the database, as the table above says.
+/// Clears stale state from a restored database, as described in the module documentation.
 pub async fn settle(store: &Store) -> Result<Settled, StoreError> {
     let mut tx = store.begin().await?;
     let now = tx.now().await?;
@@ -53,11 +54,13 @@ pub async fn settle(store: &Store) -> Result<Settled, StoreError> {
     let mut unsent = outboxes::waiting(&mut tx).await?;
     let count = unsent.len() as i64;
     unsent.truncate(UNSENT_PRINTED as usize);
+
     let unnotified = restored::unnotified(&mut tx).await?;
     for one in &unnotified {
         restored::unpage(&mut tx, one, now).await?;
         end(&mut tx, one, now).await?;
     }
+
     outboxes::end_all(&mut tx, WHY, now).await?;
     restored::forget_the_past(&mut tx, now).await?;
     let has_old_link_key = keep_old_link_key(&mut tx).await?;
@@ -65,7 +68,8 @@ pub async fn settle(store: &Store) -> Result<Settled, StoreError> {
     Ok(Settled { unsent, count, has_old_link_key })
 }
 
-/// Retires the old link keys unless an agent knows no other. Returns whether one stays.
+/// Retires the old link keys, unless an agent trusts no other key. Returns `true` if an old key
+/// remains.
 async fn keep_old_link_key(tx: &mut Tx) -> Result<bool, StoreError> {
     let (known, agents) = (key_fingerprints::all(tx).await?, agents::all_enrolled(tx).await?);
     let mut lacked = agents.iter().flat_map(|agent| agent.trusted_keys.lacks(&known));
@@ -75,7 +79,7 @@ async fn keep_old_link_key(tx: &mut Tx) -> Result<bool, StoreError> {
     key_fingerprints::forget(tx, KeyKind::Link, KeyState::Old).await.map(|()| false)
 }
 
-/// Resolves an incident that nobody was notified of, without a notification.
+/// Resolves an unnotified incident without sending a notification.
 async fn end(
     tx: &mut Tx,
     unnotified: &UnnotifiedIncident,
@@ -91,13 +95,16 @@ async fn end(
         evaluation::end(tx, organisation_id, monitor_id, &monitor.spec, ending, now).await?;
         return Ok(());
     }
+
     let Some(incident) = incidents::get(tx, organisation_id, unnotified.id).await? else {
         return Ok(());
     };
-    // Agents are compared all the time, so an incident about a distrusted agent resolves by itself.
+    // Agent trust is re-evaluated continuously, so an incident for a distrusted agent resolves on
+    // its own.
     if !is_absence(incident.cause.as_deref()) {
         return Ok(());
     }
+
     let name = &unnotified.subject_name;
     let subject = Subject {
         kind: unnotified.subject_kind,

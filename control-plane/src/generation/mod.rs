@@ -1,15 +1,15 @@
-//! `hyperverge-control-plane generate-past`: gives monitors a made-up past, for the demo and for
-//! benchmarks (`hyperverge_control_core::generated`).
+//! The `generate-past` command, which creates synthetic monitor history for the demo and
+//! benchmarks, using `hyperverge_control_core::generated`.
 //!
-//! Made-up results must never mix with real ones. So the command refuses an installation that has
-//! results, and a monitor without the label `past: generated`.
+//! Synthetic results must never mix with real ones, so the command rejects installations that
+//! already have results, and monitors without the `past: generated` label.
 //!
-//! | file | does |
+//! | File | Purpose |
 //! |---|---|
-//! | `subject.rs` | finds the monitors, regions and agents of the plan |
-//! | `packing.rs` | generates and packs the checks of a monitor |
-//! | `writing.rs` | stores them, in one transaction for each monitor |
-//! | `verdicts.rs` | computes and stores verdicts and incidents from the stored checks |
+//! | `subject.rs` | Looks up the plan's monitors, regions and agents |
+//! | `packing.rs` | Generates and packs a monitor's checks |
+//! | `writing.rs` | Stores the checks, in one transaction per monitor |
+//! | `verdicts.rs` | Derives verdicts and incidents from the stored checks |
 
 mod packing;
 mod subject;
@@ -26,8 +26,8 @@ use std::io::{Read, Write};
 use std::path::Path;
 use subject::Subject;
 
-/// Generates the past that the file `plan` describes, and returns the number of checks. Also
-/// writes each check with its exact duration to `log`, as CSV.
+/// Generates the history described by the `plan` file, and returns the number of checks. If `log`
+/// is set, each check and its exact response time are also written there as CSV.
 pub async fn generate(store: &Store, plan: &Path, log: Option<&Path>) -> Result<usize> {
     let plan = read_plan(plan).with_context(|| plan.display().to_string())?;
     let mut tx = store.begin().await?;
@@ -35,6 +35,7 @@ pub async fn generate(store: &Store, plan: &Path, log: Option<&Path>) -> Result<
         !generated::has_results(&mut tx).await?,
         "this installation has results; a past can only be generated in a new one"
     );
+
     let organisation_id = organisations::first(&mut tx).await?.context("nobody has registered")?;
     let end = tx.now().await?;
     let subjects = Subject::find_all(&mut tx, organisation_id, &plan, end).await?;

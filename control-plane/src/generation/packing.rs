@@ -1,4 +1,4 @@
-//! Generates the checks of a monitor, and packs them day by day.
+//! Generates a monitor's checks and packs them into daily segments.
 
 use super::subject::Subject;
 use hyperverge_control_core::latency::{Baseline, Rule, Slowdown};
@@ -12,21 +12,23 @@ use rand::rngs::SmallRng;
 use std::fmt::Write;
 
 const DAY_MS: TimeDelta = DAY_US.to_millis();
-/// Generated durations do not drift, and a band that is seldom renewed lets the demo start sooner.
+/// Interval between baseline updates. Generated response times don't drift, so infrequent updates
+/// are enough and let the demo start sooner.
 const LEARNING_SPACING_MS: TimeDelta = TimeDelta::from_hours(6);
 
-/// The checks of a monitor, ready to be stored.
+/// A monitor's generated checks, ready to be stored.
 #[derive(Debug)]
 pub(super) struct PackedMonitor {
     pub(super) subject: Subject,
-    /// In the order of the subject's series.
+    /// One entry per region, in the same order as `monitor.series`.
     pub(super) series: Vec<PackedSeries>,
     pub(super) checks: usize,
-    /// A line for each check: monitor, region, time in ms, HTTP status, duration in µs.
+    /// One CSV line per check: monitor, region, timestamp in milliseconds, HTTP status and response
+    /// time in microseconds.
     pub(super) log: String,
 }
 
-/// The checks of one region.
+/// The generated checks for one region.
 #[derive(Debug)]
 pub(super) struct PackedSeries {
     pub(super) days: Vec<PackedDay>,
@@ -55,6 +57,7 @@ pub(super) fn pack(subject: Subject, is_logged: bool) -> PackedMonitor {
             }
             checks
         };
+
         let mut days = Vec::new();
         for number in day_of(range.start.to_micros())..=day_of(recent_start.to_micros()) {
             let mut day = Day::default();
@@ -64,6 +67,7 @@ pub(super) fn pack(subject: Subject, is_logged: bool) -> PackedMonitor {
                 days.push(PackedDay::new(number, &day));
             }
         }
+
         let rows = generate(*recent_start, range.end).into_iter().map(|check| check.row).collect();
         series.push(PackedSeries { days, rows, baseline, slowdowns });
     }

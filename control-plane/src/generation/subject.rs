@@ -1,4 +1,4 @@
-//! Finds the monitors, regions and agents of a plan, before anything is written.
+//! Looks up and validates a plan's monitors, regions and agents before anything is written.
 
 use anyhow::{Context, Result, ensure};
 use hyperverge_control_core::assignment::{Slots, seat_names};
@@ -14,23 +14,24 @@ use std::collections::BTreeMap;
 use std::net::SocketAddr;
 use std::ops::Range;
 
-/// A monitor whose past is generated.
+/// A monitor for which history will be generated.
 #[derive(Debug)]
 pub(super) struct Subject {
     pub(super) organisation_id: OrganisationId,
     pub(super) monitor_id: MonitorId,
     pub(super) plan: MonitorPlan,
-    /// The whole past, and the start of its recent part, ms.
+    /// The time range covered by the generated history.
     pub(super) range: Range<Timestamp>,
+    /// Start of the recent history, which is stored as rows instead of packed segments.
     pub(super) recent_start: Timestamp,
-    /// The oldest first, each with its time in the plan.
+    /// The monitor's revisions, oldest first, backdated to the times in the plan.
     pub(super) revisions: Vec<Revision>,
-    /// With the id of each one's region.
+    /// The check generator for each region, paired with the region's ID.
     pub(super) series: Vec<(RegionId, SeriesGenerator)>,
 }
 
 impl Subject {
-    /// The monitors of a past that ends at `end`.
+    /// Loads the monitors in `history_plan`, for a history that finishes at `end`.
     pub(super) async fn find_all(
         tx: &mut Tx,
         organisation_id: OrganisationId,
@@ -43,6 +44,7 @@ impl Subject {
             let first = agents::list(tx, organisation_id, &filter, None, 1).await?.pop();
             agents.extend(filter.region.zip(first));
         }
+
         let mut subjects = Vec::new();
         for plan in &past.monitors {
             let found = monitors::by_name(tx, organisation_id, &plan.name).await?;
@@ -82,14 +84,17 @@ impl Subject {
         for revision in &self.revisions {
             self.validate(&revision.spec, agents)?;
         }
+
         let newest = &self.revisions.last().context("it cannot be read")?.spec;
-        // So the newest check stays a row, and an outage is followed by its recovery.
+        // The recent period must be long enough for the latest check to stay unpacked, and for an
+        // outage to recover.
         let checks = (self.range.end - self.recent_start) / interval_ms(newest);
         ensure!(
             checks > i64::from(newest.policy.recover_after),
             "`recent` must last more intervals than its `recover_after`"
         );
-        // The slot that is under way stays free, so that the agent makes its first check at once.
+
+        // Leave the current slot empty, so that the agent runs its first check immediately.
         let until = self.range.end - interval_ms(newest);
         let ends = self.revisions.iter().skip(1).map(|next| next.created_at).chain([until]);
         let revisions: Vec<_> = self.revisions.iter().zip(ends).collect();
@@ -119,6 +124,7 @@ impl Subject {
         let is_labelled = spec.labels.get(name).is_some_and(|it| it == value);
         ensure!(is_labelled, "it must have the label `{name}: {value}` since its creation");
         ensure!(spec.kind == Kind::Http && spec.enabled, "it must be an enabled `http` monitor");
+
         let named = spec.regions.iter().map(String::as_str);
         let regions = Vec::from_iter(seat_names(named, agents.keys().map(String::as_str)));
         let is_same = regions.iter().eq(self.plan.regions.keys());
@@ -131,7 +137,7 @@ pub(super) fn interval_ms(spec: &MonitorSpec) -> TimeDelta {
     TimeDelta::from_std(spec.interval.0).max(TimeDelta::from_millis(1))
 }
 
-/// The address of a target that has one in its URL, with a port.
+/// Returns the target's socket address, if its URL contains an IP address and a port.
 fn address(spec: &MonitorSpec) -> Option<String> {
     let authority = spec.target.split('/').nth(2)?;
     authority.parse::<SocketAddr>().ok().map(|address| address.to_string())

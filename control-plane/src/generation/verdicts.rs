@@ -1,5 +1,5 @@
-//! Stores the verdicts and incidents of a generated past. The record computes an outage from the
-//! stored checks, so all three agree.
+//! Stores the verdicts and incidents for generated history. Outages are computed from the stored
+//! checks, so that checks, verdicts and incidents are consistent.
 
 use super::subject::{Subject, interval_ms};
 use anyhow::{Context, Result};
@@ -14,9 +14,9 @@ use hyperverge_protocol::monitor::MonitorSpec;
 use serde_json::json;
 use std::ops::Range;
 
-/// Follows the summary of a generated incident.
+/// Appended to the summary of each generated incident.
 const NOTE: &str = " (generated)";
-/// From the start of a check until its result changes an incident, ms.
+/// Simulated delay between the start of a check and the resulting incident update.
 const DELIVERY_MS: TimeDelta = TimeDelta::from_secs(1);
 
 pub(super) async fn write(tx: &mut Tx, subject: &Subject) -> Result<()> {
@@ -24,19 +24,22 @@ pub(super) async fn write(tx: &mut Tx, subject: &Subject) -> Result<()> {
     let mut changes = vec![(range.start, Some(Verdict::Up))];
     if let Some(outage) = subject.plan.outage {
         let (spec, record) = compute(tx, subject, outage.range(range.end)).await?;
-        // The first one only repeats the verdict before the outage.
+        // Skip the first change, which only repeats the verdict from before the outage.
         changes.extend(record.changes.into_iter().skip(1));
         for outage in &record.outages {
             add_incident(tx, subject, &spec, outage).await?;
         }
     }
-    // From here on, only real results say that the monitor is up.
+
+    // Clear the verdict at the end of the generated range, so that only real results can mark the
+    // monitor as up.
     changes.push((range.end, None));
     let span = history::Span { organisation_id, monitor_id, from: range.start, until: range.end };
     Ok(uptime::replace(tx, organisation_id, &[(span, &changes)]).await?)
 }
 
-/// The record around `failing`, and the specification of that time.
+/// Computes the verdict history around `outage_range`, and returns it with the monitor spec in
+/// effect at that time.
 async fn compute(
     tx: &mut Tx,
     subject: &Subject,
@@ -45,6 +48,7 @@ async fn compute(
     let Subject { organisation_id, monitor_id, range: ref past, .. } = *subject;
     let revision = subject.revisions.iter().rfind(|it| it.created_at <= failing.start);
     let spec = revision.context("its outage is before its creation")?.spec.clone();
+
     let margin = history::run_up(&spec);
     let range = failing.start - TimeDelta::from_millis(1)..(failing.end + margin).min(past.end);
     let read = (range.start - margin).max(past.start)..range.end;
@@ -55,7 +59,7 @@ async fn compute(
     Ok((spec, record(inputs, &[(past.start, Some(Verdict::Up))], &window)))
 }
 
-/// Stores a resolved incident that notifies nobody.
+/// Stores a resolved incident without sending notifications.
 async fn add_incident(
     tx: &mut Tx,
     subject: &Subject,
@@ -64,16 +68,19 @@ async fn add_incident(
 ) -> Result<()> {
     let organisation_id = subject.organisation_id;
     let (ended_at, end) = outage.ended_at.zip(outage.end).context("its outage is too long")?;
-    // The live verdict changes with the last check of a streak, and the record with the first.
+    // Offset the times by one streak, because the live verdict changes on the last check of a
+    // streak, whereas the verdict history changes on the first.
     let streak_ms = |checks: u32| interval_ms(spec) * (i64::from(checks) - 1) + DELIVERY_MS;
     let all_down_at = outage.worst.regions.iter().filter_map(|region| region.since).max();
     let opened_at = all_down_at.unwrap_or(outage.started_at) + streak_ms(spec.policy.fail_after);
     let resolved_at = outage.all_up_at.unwrap_or(ended_at) + streak_ms(spec.policy.recover_after);
+
     let span = outage.started_at..ended_at;
     let found = FoundOutage { spec, span, worst: &outage.worst, delay: None, end };
     let (input, mut opened, resolved) =
         found_late(&found, TimeDelta::ZERO, opened_at).context("its outage opens no incident")?;
     opened.reasons = vec![outage.worst.arithmetic()];
+
     let mut incident = None;
     for (mut change, evidence, at, recovered_at) in [
         (opened, json!(input), opened_at, None),

@@ -1,4 +1,4 @@
-//! Stores the generated past of one monitor.
+//! Stores the generated history of one monitor.
 
 use super::packing::PackedMonitor;
 use super::subject::Subject;
@@ -14,10 +14,12 @@ pub(super) async fn write(store: &Store, packed: PackedMonitor) -> Result<()> {
     let mut tx = store.begin().await?;
     let known = series::of_monitor(&mut tx, organisation_id, monitor_id, None).await?;
     ensure!(known.is_empty(), "it got real results meanwhile; stop the agents first");
+
     let ids = (organisation_id, monitor_id);
     for revision in &subject.revisions {
         generated::backdate_revision(&mut tx, ids, revision.number, revision.created_at).await?;
     }
+
     for ((region_id, generator), checks) in subject.series.iter().zip(packed.series) {
         let origin = Origin {
             organisation_id,
@@ -30,6 +32,7 @@ pub(super) async fn write(store: &Store, packed: PackedMonitor) -> Result<()> {
         for period in &generator.periods {
             generated::add_assignment(&mut tx, &origin, monitor_id, period).await?;
         }
+
         let id = series::find_or_add(&mut tx, organisation_id, monitor_id, *region_id).await?;
         for day in checks.days {
             segments::put(&mut tx, id, day).await?;
@@ -42,6 +45,7 @@ pub(super) async fn write(store: &Store, packed: PackedMonitor) -> Result<()> {
             slowdowns::put(&mut tx, &series, slowdown, range.end).await?;
         }
     }
+
     verdicts::write(&mut tx, subject).await?;
     Ok(tx.commit().await?)
 }

@@ -1,4 +1,4 @@
-//! Tells `check-config` whether the keys of this host are those of the database.
+//! Verifies that the local keys match the database, for `check-config`.
 
 use crate::backup::fingerprints;
 use crate::limits::KEYS_CHECK;
@@ -7,7 +7,8 @@ use hyperverge_control_base::keys::{self, KeyKind, NextKey};
 use hyperverge_control_base::settings::Settings;
 use hyperverge_control_base::telemetry;
 
-/// Fails if a start would refuse the keys. Returns a warning if the database does not answer.
+/// Fails if the keys would be rejected at startup. Returns a warning if the database is
+/// unreachable.
 pub async fn check(settings: &Settings, with_assignment: bool) -> anyhow::Result<Option<String>> {
     let read = tokio::time::timeout(KEYS_CHECK, fingerprints::of(settings.database.url.expose()));
     let unchecked = |why| Ok(Some(format!("the keys are not compared with the database: {why}")));
@@ -16,12 +17,15 @@ pub async fn check(settings: &Settings, with_assignment: bool) -> anyhow::Result
         Ok(Err(error)) => return unchecked(telemetry::chain(&error)),
         Err(_) => return unchecked("it does not answer".to_owned()),
     };
-    // A start finishes an interrupted `rotate-wrapping-key`.
+
+    // Include any pending wrapping key, because startup completes an interrupted
+    // `rotate-wrapping-key`.
     let mut held =
         Vec::from_iter(NextKey::find(settings).ok().flatten().map(|it| it.fingerprint()));
     for kind in KeyKind::ALL {
         held.extend(keys::examine(settings, kind, with_assignment).unwrap_or_default());
     }
+
     let missing = needed.iter().filter(|key| !held.contains(&key.fingerprint));
     let mut missing: Vec<&str> = missing.map(|key| key.kind.name()).collect();
     missing.dedup();

@@ -1,4 +1,4 @@
-//! The agents and enrolment tokens that know only old keys.
+//! Finds the agents and enrolment tokens that trust only old keys.
 
 use super::short;
 use hyperverge_control_base::keys::{Fingerprints, KeyKind};
@@ -7,20 +7,21 @@ use hyperverge_control_store::agents::{self, Agent};
 use hyperverge_control_store::tokens::{self, EnrollmentToken};
 use hyperverge_control_store::{StoreError, Tx, key_fingerprints, organisations};
 
-/// Who stops working when the old keys are retired.
+/// The agents and tokens that would stop working if the old keys were retired.
 pub(super) struct Dependants {
     agents: Vec<Agent>,
-    /// Tokens that can still be used, with their organisations.
+    /// Enrolment tokens that are still valid, paired with their organisation IDs.
     tokens: Vec<(OrganisationId, EnrollmentToken)>,
 }
 
 impl Dependants {
-    /// Those that lack the current key of one of these kinds.
+    /// Loads the agents and tokens that lack the current key for any of `kinds`.
     pub(super) async fn of(tx: &mut Tx, kinds: &[KeyKind]) -> Result<Self, StoreError> {
         let (known, now) = (key_fingerprints::all(tx).await?, tx.now().await?);
         let lacks = |trusted: &Fingerprints| trusted.lacks(&known).any(|it| kinds.contains(&it));
         let mut agents = agents::all_enrolled(tx).await?;
         agents.retain(|agent| lacks(&agent.trusted_keys));
+
         let mut tokens = Vec::new();
         for organisation in organisations::ids(tx).await? {
             let open = tokens::open(tx, organisation, now).await?.into_iter();
@@ -33,7 +34,7 @@ impl Dependants {
         self.agents.is_empty() && self.tokens.is_empty()
     }
 
-    /// Ends the tokens, because no agent that enrols with them would work.
+    /// Expires the tokens, because agents enrolled with them wouldn't work.
     pub(super) async fn expire_tokens(&self, tx: &mut Tx) -> Result<(), StoreError> {
         let now = tx.now().await?;
         for (organisation, token) in &self.tokens {
@@ -42,7 +43,8 @@ impl Dependants {
         Ok(())
     }
 
-    /// One line for each. Agents choose their host name and version, so these are escaped.
+    /// Formats one line per agent and token. Hostnames and versions are escaped because agents
+    /// supply them.
     pub(super) fn lines(&self) -> impl Iterator<Item = String> {
         let agents = self.agents.iter().map(|agent| {
             let (host, version) = (agent.host_name.escape_debug(), agent.version.escape_debug());

@@ -1,4 +1,4 @@
-//! `keys list`: the keys, and what a rotation still waits for.
+//! The `keys list` command, which shows the keys and anything that is blocking a rotation.
 
 use super::dependants::Dependants;
 use super::{in_state, short};
@@ -10,6 +10,7 @@ pub(super) async fn list(store: &Store) -> anyhow::Result<Vec<String>> {
     let mut tx = store.read().await?;
     let known = key_fingerprints::all(&mut tx).await?;
     let holders = key_holders::running(&mut tx).await?;
+
     let mut lines = vec!["KEY         FINGERPRINT  STATE    CREATED".to_owned()];
     let mut notes = Vec::new();
     for kind in KeyKind::ALL {
@@ -18,11 +19,13 @@ pub(super) async fn list(store: &Store) -> anyhow::Result<Vec<String>> {
             let created = utc(key.created_at.as_millis()).strftime("%Y-%m-%dT%H:%M:%SZ");
             lines.push(format!("{kind:<12}{fingerprint:<13}{state:<9}{created}"));
         }
+
         for next in in_state(&known, kind, KeyState::Next) {
             notes.push(format!("\nThe next {kind} key is used once every control plane has it."));
             let lacking = holders.iter().filter(|holder| !holder.held.contains(&next.fingerprint));
             notes.extend(lacking.map(|holder| format!("  {} lacks it", holder.process)));
         }
+
         let has_old = in_state(&known, kind, KeyState::Old).next().is_some();
         let dependants = Dependants::of(&mut tx, &[kind]).await?;
         notes.extend(match (has_old, dependants.is_empty()) {
@@ -39,6 +42,7 @@ pub(super) async fn list(store: &Store) -> anyhow::Result<Vec<String>> {
         });
         notes.extend(dependants.lines());
     }
+
     lines.extend(notes);
     Ok(lines)
 }

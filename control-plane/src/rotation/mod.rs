@@ -1,13 +1,13 @@
-//! The commands `keys …`, with which an operator replaces the keys of the installation.
+//! The `keys` subcommands, which operators use to replace the installation's keys.
 //!
-//! A rotation has three steps, and the control planes run during all of them:
+//! A rotation has three steps, and the control planes keep running throughout:
 //!
-//! 1. `rotate` adds a next key. It becomes current when every running process has it
-//!    ([`hyperverge_control_scheduler::keys`]).
-//! 2. Agents learn it, and report that. `list` shows who knows only old keys.
-//! 3. `retire` ends the old keys.
+//! 1. `rotate` adds a new key, which becomes current once every running process has loaded it (see
+//!    [`hyperverge_control_scheduler::keys`]).
+//! 2. Agents receive and acknowledge the key. `list` shows those that still trust only old keys.
+//! 3. `retire` removes the old keys.
 //!
-//! `reset` replaces keys that are lost. `check` compares keys and database for `check-config`.
+//! `reset` replaces lost keys, and `check` compares the keys with the database for `check-config`.
 
 mod check;
 mod dependants;
@@ -27,34 +27,37 @@ use hyperverge_control_base::settings::{Settings, SettingsArgs};
 use hyperverge_control_services::secrets::load_settings;
 use hyperverge_control_store::{Store, StoreError, key_fingerprints, key_holders};
 
-/// The commands.
+/// Key management commands.
 #[derive(Debug, Subcommand)]
 pub enum KeysCommand {
-    /// Show the keys, and the agents and tokens that know only old ones.
+    /// List the keys, and any agents and tokens that trust only old keys.
     List {
         #[command(flatten)]
         source: SettingsArgs,
     },
-    /// Add a new key while the control planes run. The old one works until you retire it.
+    /// Add a new key without stopping the control planes. The old key stays valid until you retire
+    /// it.
     Rotate {
         #[command(flatten)]
         source: SettingsArgs,
         key: KeyKind,
     },
-    /// End the old keys of a kind. Refuses while an agent or a token knows only those.
+    /// Retire the old keys of the given kind. Fails if an agent or token trusts only those keys.
     Retire {
         #[command(flatten)]
         source: SettingsArgs,
         key: KeyKind,
-        /// Retire them anyway. Those agents must then enrol again, and those tokens expire.
+        /// Retire the keys even if they are still needed. Affected agents must enrol again, and
+        /// affected tokens expire.
         #[arg(long)]
         force: bool,
     },
-    /// Replace lost keys, and list what must be entered again. Stop every control plane first.
+    /// Replace lost keys and list the secrets that must be re-entered. Stop all control plane
+    /// instances first.
     Reset {
         #[command(flatten)]
         source: SettingsArgs,
-        /// Make the change. Without this, the command only shows it.
+        /// Apply the changes. Without this flag, the command only previews them.
         #[arg(long)]
         yes: bool,
     },
@@ -69,12 +72,14 @@ impl KeysCommand {
         | Self::Reset { source, .. }) = &self;
         let settings = load_settings(source)?;
         let url = settings.database.url.expose();
-        // Opening the store would create an empty database.
+
+        // Check for keys before opening the store, which would create an empty database.
         let has_keys = !crate::backup::fingerprints::of(url).await?.is_empty();
         ensure!(has_keys, "this database has no keys yet; check --config and database.url");
         if matches!(self, Self::Reset { .. }) {
             crate::backup::other_sessions::require_alone(&settings).await?;
         }
+
         let store = Store::open(url).await.context("database.url")?;
         let lines = match self {
             Self::List { .. } => list::list(&store).await,
@@ -91,19 +96,19 @@ fn in_state(known: &[KnownKey], kind: KeyKind, state: KeyState) -> impl Iterator
     known.iter().filter(move |key| (key.kind, key.state) == (kind, state))
 }
 
-/// The first digits of a fingerprint, by which people tell keys and agents apart.
+/// Abbreviates a key or agent fingerprint for display.
 fn short(fingerprint: &str) -> &str {
     fingerprint.get(..8).unwrap_or(fingerprint)
 }
 
-/// The files of a kind, for a sentence.
+/// Describes the key files of the given kind, for use in a message.
 fn file_names(settings: &Settings, kind: KeyKind) -> String {
     let public = if kind == KeyKind::Assignment { " and assignment.pub" } else { "" };
     format!("{}{public}", settings.keys_dir().join(kind.file()).display())
 }
 
-/// Waits a moment for the running processes to use the newest key of a kind. Returns those that
-/// still hold the rotation up.
+/// Waits briefly for all running processes to use the latest key of the given kind. Returns the
+/// processes that are still blocking the rotation.
 async fn wait_for_processes(store: &Store, kind: KeyKind) -> Result<Vec<String>, StoreError> {
     let began = clock::monotonic();
     loop {
@@ -114,6 +119,7 @@ async fn wait_for_processes(store: &Store, kind: KeyKind) -> Result<Vec<String>,
         };
         let mut late = key_holders::running(&mut tx).await?;
         drop(tx);
+
         late.retain(|holder| !holder.in_use.contains(&newest.fingerprint));
         if late.is_empty() || began.elapsed() > KEYS_FOLLOWED {
             if late.iter().any(|holder| !holder.held.contains(&newest.fingerprint)) {

@@ -1,7 +1,7 @@
-//! `keys reset`: lets an installation start again after it has lost keys.
+//! The `keys reset` command, which recovers an installation that has lost keys.
 //!
-//! Keys that are still there stay. The new ones are written before the commit, and a repeated
-//! command takes them, so an interruption does no harm.
+//! Keys that still exist are kept. The command is safe to interrupt, because new keys are written
+//! before the commit and reused by the next run.
 
 use super::dependants::Dependants;
 use crate::backup::place::write_keys;
@@ -26,6 +26,7 @@ pub(super) async fn reset(
     let mut tx = store.begin().await?;
     let (known, now) = (key_fingerprints::all(&mut tx).await?, tx.now().await?);
     require_no_rotation(settings, &known)?;
+
     let (mut lost, mut files, mut secrets) = (Vec::new(), Vec::new(), Vec::new());
     for kind in KeyKind::ALL {
         let held = held(settings, kind)?;
@@ -42,9 +43,11 @@ pub(super) async fn reset(
         }
         lost.push(kind);
     }
+
     if lost.is_empty() {
         return Ok(vec!["No key is lost, so nothing has changed.".to_owned()]);
     }
+
     let agents = Dependants::of(&mut tx, &lost).await?;
     agents.expire_tokens(&mut tx).await?;
     let names: Vec<&str> = lost.iter().map(|kind| kind.name()).collect();
@@ -55,6 +58,7 @@ pub(super) async fn reset(
         lines.extend(agents.lines());
     }
     lines.extend(advice(&secrets));
+
     if yes {
         write_keys(&settings.keys_dir(), &files)?;
         tx.commit().await?;
@@ -69,7 +73,7 @@ pub(super) async fn reset(
     Ok(lines)
 }
 
-/// The keys of a kind that this host still has.
+/// Reads this host's keys of the given kind, treating a missing file as empty.
 fn held(settings: &Settings, kind: KeyKind) -> Result<Vec<Seed>, KeyFileError> {
     match keys::read(settings, kind) {
         Err(KeyFileError::Missing(_)) => Ok(Vec::new()),
@@ -77,7 +81,8 @@ fn held(settings: &Settings, kind: KeyKind) -> Result<Vec<Seed>, KeyFileError> {
     }
 }
 
-/// Fails if `rotate-wrapping-key` has left the current key in its file, so that it is not lost.
+/// Fails if `rotate-wrapping-key` left the current key in its pending file, in which case the key
+/// isn't lost.
 fn require_no_rotation(settings: &Settings, known: &[KnownKey]) -> anyhow::Result<()> {
     let next = NextKey::find(settings).ok().flatten();
     match next.filter(|next| known.iter().any(|key| key.fingerprint == next.fingerprint())) {
@@ -89,7 +94,7 @@ fn require_no_rotation(settings: &Settings, known: &[KnownKey]) -> anyhow::Resul
     }
 }
 
-/// The only key of its kind from now on. `None` if none is lost.
+/// Chooses the single key that replaces all keys of `kind`, or returns `None` if no key is lost.
 fn replacement(kind: KeyKind, held: &[Seed], known: &[KnownKey]) -> Option<Seed> {
     let seed = |key: &KnownKey| held.iter().find(|it| kind.fingerprint(it) == key.fingerprint);
     let needed = || known.iter().filter(|key| key.kind == kind && key.state != KeyState::Next);
@@ -99,7 +104,7 @@ fn replacement(kind: KeyKind, held: &[Seed], known: &[KnownKey]) -> Option<Seed>
     })
 }
 
-/// Removes what nobody can enter again, and what would keep people from signing in.
+/// Removes unreadable secrets that can't be re-entered or that would prevent users from signing in.
 async fn remove_useless(tx: &mut Tx, secrets: &[Unreadable]) -> Result<(), StoreError> {
     const REFRESH: &str =
         "UPDATE identities SET sealed_refresh = NULL WHERE organisation_id = $1 AND user_id = $2";

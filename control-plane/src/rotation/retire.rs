@@ -1,4 +1,4 @@
-//! `keys retire`: ends the old keys of a kind.
+//! The `keys retire` command, which removes the old keys of a given kind.
 
 use super::dependants::Dependants;
 use super::{file_names, in_state, short, wait_for_processes};
@@ -18,6 +18,7 @@ pub(super) async fn retire(
 ) -> anyhow::Result<Vec<String>> {
     let before = key_fingerprints::all(&mut store.read().await?).await?;
     let late = wait_for_processes(store, kind).await?;
+
     let mut tx = store.begin().await?;
     key_fingerprints::lock(&mut tx).await?;
     let known = key_fingerprints::all(&mut tx).await?;
@@ -33,11 +34,13 @@ pub(super) async fn retire(
             "There is no old {kind} key. `keys rotate {kind}` adds a new one."
         )]);
     }
+
     let current = in_state(&known, kind, KeyState::Current).next().context("no current key")?;
     let mut held = keys::read(settings, kind)?.into_iter();
     let seed = held.find(|seed| kind.fingerprint(seed) == current.fingerprint);
     let name = short(&current.fingerprint);
     let seed = seed.with_context(|| format!("this host lacks the {kind} key {name}"))?;
+
     let dependants = Dependants::of(&mut tx, &[kind]).await?;
     if !dependants.is_empty() && !force {
         bail!(
@@ -47,6 +50,7 @@ pub(super) async fn retire(
             dependants.lines().collect::<Vec<_>>().join("\n")
         );
     }
+
     dependants.expire_tokens(&mut tx).await?;
     let mut lines = match kind {
         KeyKind::Wrapping => reseal(&mut tx, settings, &known).await?,
@@ -54,6 +58,7 @@ pub(super) async fn retire(
     };
     key_fingerprints::forget(&mut tx, kind, KeyState::Old).await?;
     tx.commit().await?;
+
     lines.push(format!("{name} is the only {kind} key now."));
     if !dependants.is_empty() {
         lines.push("These agents must enrol again, and these tokens have expired:".into());
@@ -71,7 +76,7 @@ pub(super) async fn retire(
     Ok(lines)
 }
 
-/// Encrypts every secret with the current key.
+/// Re-encrypts all secrets with the current wrapping key.
 async fn reseal(
     tx: &mut Tx,
     settings: &Settings,

@@ -1,4 +1,4 @@
-//! `keys rotate`: adds a next key.
+//! The `keys rotate` command, which adds a new key alongside the current one.
 
 use super::{file_names, short, wait_for_processes};
 use crate::backup::place::write_keys;
@@ -18,6 +18,7 @@ pub(super) async fn rotate(
     let mut tx = store.begin().await?;
     key_fingerprints::lock(&mut tx).await?;
     let (known, held) = (key_fingerprints::all(&mut tx).await?, keys::read(settings, kind)?);
+
     let mut seeds: Vec<Seed> = Vec::new();
     for key in known.iter().filter(|key| key.kind == kind && key.state != KeyState::Next) {
         let seed = held.iter().find(|seed| kind.fingerprint(seed) == key.fingerprint);
@@ -28,6 +29,7 @@ pub(super) async fn rotate(
         seeds.len() < KEYS_OF_A_KIND,
         "there are {KEYS_OF_A_KIND} {kind} keys; run `keys retire {kind}` first"
     );
+
     let next: Seed = clock::rng().random();
     seeds.push(next);
     let (fingerprint, now) = (kind.fingerprint(&next), tx.now().await?);
@@ -36,9 +38,11 @@ pub(super) async fn rotate(
         tx.commit().await?;
         return Ok(for_the_configuration(settings, kind, &seeds));
     }
+
     write_keys(&settings.keys_dir(), &KeyFile::all(kind, &seeds))?;
     key_holders::promote_held(&mut tx, &[&fingerprint].into_iter().collect()).await?;
     tx.commit().await?;
+
     let (name, files) = (short(&fingerprint), file_names(settings, kind));
     let mut lines = vec![format!("The new {kind} key {name} is in {files}, beside the old one.")];
     let late = wait_for_processes(store, kind).await?;
@@ -52,7 +56,8 @@ pub(super) async fn rotate(
     Ok(lines)
 }
 
-/// No file is written, because a container would lose it while the key is in use.
+/// Returns instructions for updating a key that is set inline in the configuration. No key file is
+/// written, because a container could lose it while the key is in use.
 fn for_the_configuration(settings: &Settings, kind: KeyKind, seeds: &[Seed]) -> Vec<String> {
     let is_derived = kind == KeyKind::Session && !settings.keys.jwt_secret.is_empty();
     let remove = if is_derived { ", remove keys.jwt_secret (JWT_SECRET)" } else { "" };

@@ -1,8 +1,8 @@
-//! Serves one TCP connection, from its first byte to its end.
+//! Serves HTTP on a single TCP connection.
 //!
-//! hyper limits the time of some stages, but not of the first byte, of idle HTTP/2, or of a client
-//! that does not read its answer. The connection's [`Place`] limits all of them
-//! (`connection_limit.rs`).
+//! hyper has timeouts for some stages, but not for the first byte, an idle HTTP/2 connection or a
+//! client that doesn't read its response. The connection's [`ConnectionSlot`] enforces timeouts for
+//! all stages (see `connection_limit.rs`).
 
 use super::connection_limit::{Patience, Place};
 use super::leftover::Whole;
@@ -30,8 +30,7 @@ use tower::ServiceExt;
 const PATIENCE: Patience =
     Patience { within_request: HTTP_IDLE, between_requests: HTTP_KEPT_ALIVE };
 
-/// Answers the requests of one client until `stop`, or until the client has done nothing for too
-/// long.
+/// Serves a client's requests until `stop` is cancelled or an idle timeout expires.
 pub(super) async fn serve<S>(
     stream: S,
     peer: SocketAddr,
@@ -54,12 +53,14 @@ pub(super) async fn serve<S>(
             Ok::<_, std::convert::Infallible>(response.map(|body| Answer { body, place: seat }))
         }
     });
+
     let mut builder = auto::Builder::new(TokioExecutor::new());
     builder.http1().max_buf_size(HTTP_BUFFER_BYTES);
     let stream = TokioIo::new(Watched { stream, place: Arc::downgrade(&place), blocked: false });
     let connection =
         builder.serve_connection_with_upgrades(stream, TowerToHyperService::new(service));
     let mut connection = pin!(connection);
+
     let ended = tokio::select! {
         ended = connection.as_mut() => ended,
         () = stop.cancelled() => {
@@ -71,7 +72,8 @@ pub(super) async fn serve<S>(
         }
         () = place.given_up(PATIENCE) => {
             connection.as_mut().graceful_shutdown();
-            // Notify an HTTP/2 client, which costs one write. Do not wait for its answer.
+            // Poll once to notify an HTTP/2 client, which costs one write, but don't wait for a
+            // reply.
             connection.now_or_never().unwrap_or(Ok(()))
         }
     };
@@ -80,7 +82,7 @@ pub(super) async fn serve<S>(
     }
 }
 
-/// A body that notes when the client reads some of it.
+/// A response body that resets the idle timer whenever the client reads from it.
 struct Answer {
     body: Body,
     place: Arc<Place>,
@@ -113,12 +115,13 @@ impl Drop for Answer {
     }
 }
 
-/// A stream that notes when the client sends something, and when it reads some of an answer.
+/// A stream that reports client activity, in both directions, to the connection's slot.
 struct Watched<S> {
     stream: S,
-    /// Weak, so that a WebSocket gives up its place. The gateway has its own limits.
+    /// A weak reference, so that upgrading to a WebSocket releases the slot. The gateway enforces
+    /// its own limits.
     place: Weak<Place>,
-    /// The last write had to wait for the client.
+    /// Whether the last write was blocked waiting for the client.
     blocked: bool,
 }
 
@@ -194,7 +197,8 @@ mod tests {
 
     const LONG: Duration = Duration::from_secs(600);
 
-    /// A client of a server with an answer that is long and one that takes long.
+    /// Connects to a test server that has a large response at `/long` and a slow response at
+    /// `/slow`.
     async fn client() -> DuplexStream {
         let slow = get(async || {
             tokio::time::sleep(LONG).await;
@@ -211,7 +215,7 @@ mod tests {
         client
     }
 
-    /// How long the connection stays open after these bytes, and what comes back.
+    /// Sends `bytes`, and returns how long the connection stayed open and the data received.
     async fn open_for(bytes: &[u8]) -> (Duration, Vec<u8>) {
         let mut client = client().await;
         client.write_all(bytes).await.expect("takes it");
@@ -253,6 +257,7 @@ mod tests {
             assert!(answer[..read].ends_with(b"hello"));
             tokio::time::sleep(HTTP_KEPT_ALIVE - Duration::from_secs(1)).await;
         }
+
         client.write_all(b"GET / HT").await.expect("takes it");
         let since = clock();
         assert_eq!(client.read(&mut answer).await.expect("an end"), 0);

@@ -1,9 +1,9 @@
 //! Limits the number of connections, and closes idle ones.
 //!
-//! A connection either works on a request or waits for its client: for a request, or for the client
-//! to read an answer. It is closed after too long a wait, which may be longer between two requests
-//! ([`Patience`]). If all places are taken, a new connection replaces the one that has waited
-//! longest. So idle connections never block `/ready`.
+//! A connection is either processing a request or idle, meaning that it is waiting for the client
+//! to send a request or read a response. Idle connections are closed according to [`IdleTimeouts`],
+//! which can allow more time between requests. When all slots are taken, a new connection evicts
+//! the one that has been idle longest, so idle connections can never block `/ready`.
 
 use http::Version;
 use std::collections::BTreeMap;
@@ -12,14 +12,14 @@ use std::time::Duration;
 use tokio::sync::{Notify, OwnedSemaphorePermit, Semaphore, watch};
 use tokio_util::sync::CancellationToken;
 
-/// All connections of a listener.
+/// Limits the number of concurrent connections to a listener.
 pub(super) struct Room {
     places: Arc<Semaphore>,
     waiting: Mutex<Waiting>,
     began_to_wait: Notify,
 }
 
-/// Connections that wait for their client, the one that has waited longest first.
+/// Idle connections, ordered with the longest idle first.
 #[derive(Default)]
 struct Waiting {
     next: u64,
@@ -32,7 +32,7 @@ impl Room {
         Arc::new(Self { places, waiting: Mutex::default(), began_to_wait: Notify::new() })
     }
 
-    /// Waits for a free place for a new connection.
+    /// Acquires a slot for a new connection, evicting an idle connection if necessary.
     pub(super) async fn enter(self: &Arc<Self>) -> Place {
         loop {
             let woken = self.began_to_wait.notified();
@@ -41,6 +41,7 @@ impl Room {
             if let Ok(permit) = self.places.clone().try_acquire_owned() {
                 return Place::new(self.clone(), permit);
             }
+
             self.close_longest_waiting();
             tokio::select! {
                 Ok(permit) = self.places.clone().acquire_owned() => {
@@ -51,7 +52,7 @@ impl Room {
         }
     }
 
-    /// Closes the connection that has waited longest for its client.
+    /// Closes the connection that has been idle longest.
     pub(super) fn close_longest_waiting(&self) {
         if let Some((_, connection)) = self.waiting().connections.pop_first() {
             connection.cancel();
@@ -73,7 +74,7 @@ impl Room {
     }
 }
 
-/// The place of one connection.
+/// Holds a connection's permit and tracks the connection's activity.
 pub(super) struct Place {
     room: Arc<Room>,
     needed: CancellationToken,
@@ -81,12 +82,12 @@ pub(super) struct Place {
     _permit: OwnedSemaphorePermit,
 }
 
-/// How long this process waits for a client.
+/// How long the server waits for an idle client.
 #[derive(Debug, Clone, Copy)]
 pub(super) struct Patience {
-    /// To send a complete request, or to read an answer.
+    /// Time allowed to finish sending a request or to read a response.
     pub(super) within_request: Duration,
-    /// To begin the next request.
+    /// Time allowed to start the next request.
     pub(super) between_requests: Duration,
 }
 
@@ -98,17 +99,17 @@ impl From<Duration> for Patience {
 
 #[derive(Default)]
 struct Activity {
-    /// The client has every answer and has not begun another request.
+    /// Whether the client has received all responses and hasn't started another request.
     between_requests: bool,
-    /// Answers that are being sent.
+    /// Number of responses being sent.
     answers: usize,
-    /// An answer has ended and may still be in a buffer.
+    /// Whether a completed response may still be buffered.
     unflushed: bool,
-    /// HTTP/2, where received bytes may not begin a request.
+    /// Whether the connection uses HTTP/2, where incoming bytes don't necessarily start a request.
     multiplexed: bool,
-    /// Requests that this process works on.
+    /// Number of requests being processed.
     requests: usize,
-    /// The connection's number among those that wait for their client.
+    /// The connection's key in the idle queue, if it is idle.
     waits_as: Option<u64>,
 }
 
@@ -120,13 +121,12 @@ impl Place {
         Self { room, needed, activity, _permit: permit }
     }
 
-    /// Restarts the wait, because the client sent a request or read some of an answer.
+    /// Resets the idle timer after the client sends a request or reads part of a response.
     pub(super) fn client_acted(&self) {
         self.activity.send_modify(|_| {});
     }
 
-    /// Notes that the client sent something. Between two requests, this starts the time for the
-    /// next one.
+    /// Records incoming data. Between requests, this starts the timeout for the next request.
     pub(super) fn received(&self) {
         self.activity.send_if_modified(|activity| {
             let begins = activity.between_requests && !activity.multiplexed;
@@ -146,7 +146,7 @@ impl Place {
         });
     }
 
-    /// Notes that the client has read everything that was written.
+    /// Records that all written data has been flushed to the client.
     pub(super) fn flushed(&self) {
         self.activity.send_if_modified(|activity| {
             let ends = activity.unflushed && activity.answers == 0 && activity.requests == 0;
@@ -156,7 +156,7 @@ impl Place {
         });
     }
 
-    /// Marks a request as being worked on, until the returned value is dropped.
+    /// Marks the connection as busy until the returned guard is dropped.
     pub(super) fn begin_request(self: &Arc<Self>, version: Version) -> Request {
         self.activity.send_modify(|activity| {
             activity.between_requests = false;
@@ -169,8 +169,8 @@ impl Place {
         Request(self.clone())
     }
 
-    /// Returns when the client has taken longer than `patience`, or when a new connection needs the
-    /// place.
+    /// Completes when an idle timeout expires, or when the connection is evicted to make room for a
+    /// new one.
     pub(super) async fn given_up(&self, patience: impl Into<Patience>) {
         let patience = patience.into();
         let mut activity = self.activity.subscribe();
@@ -204,7 +204,7 @@ impl Drop for Place {
     }
 }
 
-/// A request that is being worked on.
+/// Keeps a connection marked as busy while a request is being processed.
 pub(super) struct Request(Arc<Place>);
 
 impl Drop for Request {

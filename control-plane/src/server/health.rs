@@ -1,13 +1,13 @@
-//! Answers health checks.
+//! Health check and metrics endpoints.
 //!
-//! | path | says |
+//! | Path | Reports |
 //! |---|---|
-//! | `/health`, `/live` | whether the process needs a restart (`server/stuck.rs`) |
-//! | `/ready` | whether it can work, which means that the database accepts a write |
-//! | `/metrics` | the metrics |
+//! | `/health`, `/live` | Whether the process needs a restart (see `server/stuck.rs`) |
+//! | `/ready` | Whether the database accepts writes |
+//! | `/metrics` | Prometheus metrics |
 //!
-//! The check really writes, because a full disk or a standby still answers reads. Its result is
-//! kept for a second, so that frequent requests do not load the database.
+//! The readiness check performs a real write, because reads still succeed on a full disk or a
+//! standby. The result is cached for one second, so that frequent requests don't load the database.
 
 use super::stuck::Stuck;
 use crate::limits::{READY_BEHIND_BULK, READY_PROBE};
@@ -28,25 +28,25 @@ use tokio::sync::Mutex;
 
 const PROBE_KEPT: Duration = Duration::from_secs(1);
 
-/// Whether this process can work.
+/// Tracks whether this process is ready to serve requests.
 #[derive(Debug)]
 pub struct Readiness {
     roles: Vec<&'static str>,
     stopping: AtomicBool,
     last: Mutex<Option<(Instant, bool)>>,
     pub(crate) bulk_writes: Arc<BulkWrites>,
-    /// Whether only a restart helps.
+    /// Detects failures that only a restart can fix.
     pub stuck: Stuck,
 }
 
 impl Readiness {
-    /// Ready as soon as the database is.
+    /// Creates a tracker that reports ready whenever the database is writable.
     pub fn new(roles: &Roles) -> Self {
         let (stopping, last, stuck) = (AtomicBool::new(false), Mutex::new(None), Stuck::default());
         Self { roles: roles.words(), stopping, last, bulk_writes: Arc::default(), stuck }
     }
 
-    /// From now on, `/ready` fails, so that a load balancer uses another process.
+    /// Makes `/ready` fail from now on, so that load balancers route traffic elsewhere.
     pub fn stop(&self) {
         self.stopping.store(true, Ordering::Relaxed);
     }
@@ -58,6 +58,7 @@ impl Readiness {
         {
             return writable;
         }
+
         let behind_bulk = async {
             tokio::time::sleep(READY_BEHIND_BULK).await;
             self.bulk_writes.block_others().await;
@@ -68,6 +69,7 @@ impl Readiness {
             () = behind_bulk => None,
             () = patience() => Some(Err(())),
         };
+
         let writable = match written {
             None => last.is_none_or(|(_, writable)| writable),
             Some(Ok(Ok(()))) => true,
@@ -85,8 +87,8 @@ impl Readiness {
     }
 }
 
-/// Waits for [`READY_PROBE`] in steps. They take longer while the process has no time for the
-/// write, so a busy process does not blame its database.
+/// Sleeps for [`READY_PROBE_TIMEOUT`] in small steps. The steps stretch when the process is
+/// overloaded, so that a busy process isn't mistaken for a slow database.
 async fn patience() {
     const STEPS: u32 = 20;
     for _ in 0..STEPS {

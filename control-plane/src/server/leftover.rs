@@ -1,8 +1,8 @@
-//! Reads the rest of a request's body that no handler has read.
+//! Drains any part of a request body that the handler didn't read.
 //!
-//! A request that is refused early, for example because its token has expired, may not have arrived
-//! completely. hyper would then close the connection, and a client that is still sending would get
-//! no answer. So the rest is read and dropped.
+//! A request can be rejected before its body has fully arrived, for example because its token has
+//! expired. Unless the body is drained, hyper closes the connection, and a client that is still
+//! sending never sees the response.
 
 use crate::limits::{BODY_REST, BODY_REST_BYTES};
 use bytes::Bytes;
@@ -11,7 +11,7 @@ use hyper::body::{Body, Frame, Incoming, SizeHint};
 use std::pin::Pin;
 use std::task::{Context, Poll, ready};
 
-/// A body whose rest is read when it is dropped.
+/// A request body that drains its remaining data when dropped.
 pub(super) struct Whole(Option<Incoming>);
 
 impl From<Incoming> for Whole {
@@ -31,7 +31,8 @@ impl Body for Whole {
         let Some(body) = &mut self.0 else { return Poll::Ready(None) };
         let frame = ready!(Pin::new(body).poll_frame(cx));
         if frame.is_none() {
-            // A chunked body does not say that it has ended.
+            // Remember that the body has ended, because `is_end_stream` doesn't report this for
+            // chunked bodies.
             self.0 = None;
         }
         Poll::Ready(frame)

@@ -1,7 +1,7 @@
 //! Accepts TCP connections.
 //!
-//! The framework's own loop has no limits for all connections and for idle ones, which a public
-//! listener needs (`connection_limit.rs`).
+//! axum's built-in accept loop lacks the connection limit and idle timeouts that a public listener
+//! needs (see `connection_limit.rs`).
 
 use super::connection;
 use super::connection_limit::{Place, Room};
@@ -18,12 +18,12 @@ use tokio_rustls::TlsAcceptor;
 use tokio_util::sync::CancellationToken;
 use tokio_util::task::TaskTracker;
 
-/// The pause after a failed accept, for example without free file descriptors. It prevents a busy
-/// loop.
+/// Delay after a failed `accept`, which avoids a busy loop when, for example, file descriptors run
+/// out.
 const ACCEPT_PAUSE: Duration = Duration::from_millis(100);
 
-/// Serves `router` until `stop`, then finishes the requests under way. A new connection uses the
-/// present certificate in `tls`.
+/// Serves `router` until `stop` is cancelled, then waits for in-flight requests. Each new
+/// connection uses the current certificate in `tls`.
 pub async fn serve(
     listener: TcpListener,
     tls: watch::Receiver<Option<TlsAcceptor>>,
@@ -46,6 +46,7 @@ pub async fn serve(
                 continue;
             }
         };
+
         let place = tokio::select! {
             () = stop.cancelled() => break,
             place = room.enter() => Arc::new(place),
@@ -53,13 +54,14 @@ pub async fn serve(
         let (router, tls, stop) = (router.clone(), tls.borrow().clone(), stop.clone());
         tasks.spawn(begin(stream, peer, tls, router, place, stop));
     }
+
     drop(listener);
     tasks.close();
     tasks.wait().await;
 }
 
-/// How many connections are allowed at a time. Half of the files that this process may open are
-/// kept for the database, agents and notifications.
+/// Returns the connection limit, reserving half of the file descriptors for the database, agents
+/// and notifications.
 fn places() -> usize {
     let files = getrlimit(Resource::Nofile).current.unwrap_or(u64::MAX);
     usize::try_from(files / 2).unwrap_or(usize::MAX).clamp(1, HTTP_CONNECTIONS)
@@ -76,6 +78,7 @@ async fn begin(
     if let Err(error) = stream.set_nodelay(true) {
         debug!(%error, "TCP_NODELAY was not set");
     }
+
     let Some(tls) = tls else {
         return connection::serve(stream, peer, router, place, stop).await;
     };

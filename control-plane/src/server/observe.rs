@@ -1,5 +1,5 @@
-//! Counts requests for health and metrics, which the API's own layer does not see. Paths are not
-//! labels, because anybody can invent paths.
+//! Records request metrics for the health and metrics routes, which bypass the API's middleware.
+//! Paths aren't used as labels, because clients can send arbitrary paths.
 
 use axum::Router;
 use axum::extract::{Request, State};
@@ -9,7 +9,7 @@ use hyperverge_control_base::clock;
 use hyperverge_control_services::shared::Shared;
 use std::sync::Arc;
 
-/// Adds the layer to `router`.
+/// Wraps `router` in the request metrics middleware.
 pub(super) fn around(router: Router, shared: &Arc<Shared>) -> Router {
     router.layer(middleware::from_fn_with_state(shared.clone(), count))
 }

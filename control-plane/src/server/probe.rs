@@ -1,5 +1,4 @@
-//! `hyperverge-control-plane healthcheck`: asks a running process whether it is ready, for
-//! containers without a shell.
+//! The `healthcheck` command, a readiness probe for containers that have no shell.
 
 use axum::body::Body;
 use http::{Request, StatusCode};
@@ -17,12 +16,12 @@ use tokio_rustls::TlsConnector;
 
 const PATIENCE: Duration = Duration::from_secs(5);
 
-/// Why the process is not ready.
+/// The reason that a readiness probe failed.
 #[derive(Debug, thiserror::Error)]
 pub enum ProbeError {
     #[error("{0} does not accept connections: {1}")]
     Connect(SocketAddr, #[source] std::io::Error),
-    #[error("{0} did not answer within {PATIENCE:?}")]
+    #[error("{0} did not answer within {PROBE_TIMEOUT:?}")]
     Timeout(SocketAddr),
     #[error("no TLS with {0}: {1}")]
     Tls(SocketAddr, #[source] std::io::Error),
@@ -69,7 +68,8 @@ where
     Ok(status)
 }
 
-/// Nobody can connect to "any address", so use the loopback address of the same family.
+/// Replaces an unspecified listen address, which can't be connected to, with the loopback address
+/// of the same family.
 fn reachable(listen: SocketAddr) -> SocketAddr {
     let ip = match listen.ip() {
         IpAddr::V4(ip) if ip.is_unspecified() => IpAddr::V4(Ipv4Addr::LOCALHOST),
@@ -89,8 +89,10 @@ fn connector() -> Result<TlsConnector, ProbeError> {
     Ok(TlsConnector::from(Arc::new(config)))
 }
 
-/// Accepts every certificate. The server is on this machine, its certificate names the public host,
-/// and an expired one does not make it unready. Nothing secret is sent.
+/// A verifier that accepts any certificate.
+///
+/// This is safe because the server is local and the probe sends no secrets. The certificate is
+/// issued for the public hostname, and its expiry doesn't affect readiness.
 #[derive(Debug)]
 struct AnyCertificate {
     provider: Arc<CryptoProvider>,

@@ -1,8 +1,8 @@
-//! Whether this process needs a restart.
+//! Detects when this process needs a restart.
 //!
-//! It recovers from a full disk or a lost database by itself, so a restart would only take time.
-//! `/live` fails in one case: the database has refused each write of this process for minutes, but
-//! accepts the same write over new connections.
+//! The process recovers from a full disk or a database outage on its own, so restarting would only
+//! add downtime. `/live` therefore fails only if all writes have failed for several minutes while
+//! the same write succeeds over a new connection.
 
 use crate::limits::{STUCK_AFTER, STUCK_CHECK};
 use hyperverge_control_base::{clock, telemetry};
@@ -12,17 +12,17 @@ use std::sync::atomic::{AtomicBool, Ordering};
 use std::time::{Duration, Instant};
 use tokio_util::sync::CancellationToken;
 
-/// The result of the last check.
+/// Periodically checks whether the process is stuck, and stores the latest result.
 #[derive(Debug, Default)]
 pub struct Stuck(AtomicBool);
 
 impl Stuck {
-    /// Whether only a restart helps.
+    /// Returns `true` if the process can only recover by restarting.
     pub fn is_stuck(&self) -> bool {
         self.0.load(Ordering::Relaxed)
     }
 
-    /// Checks `store` until `stop`.
+    /// Checks `store` periodically until `stop` is cancelled.
     pub async fn watch(&self, store: &Store, stop: CancellationToken) {
         let mut failing = None;
         loop {
@@ -34,21 +34,25 @@ impl Stuck {
         }
     }
 
-    /// Writes once. `failing` is when writes began to fail, and `after` how long they may fail.
+    /// Attempts one write and updates `failing_since`. The process can only be marked as stuck
+    /// after writes have failed for `threshold`.
     pub async fn check(&self, store: &Store, failing: &mut Option<Instant>, after: Duration) {
         let error = match leases::probe(store).await {
             Ok(()) => {
                 *failing = None;
                 return self.0.store(false, Ordering::Relaxed);
             }
-            // The database is overloaded. A restart would not change that.
+            // A transient error means that the database is overloaded, which a restart wouldn't
+            // fix.
             Err(error) if error.is_transient() => return,
             Err(error) => error,
         };
+
         let since = *failing.get_or_insert_with(clock::monotonic);
         if since.elapsed() < after {
             return;
         }
+
         let stuck = takes_writes(store).await.is_ok();
         if stuck && !self.0.swap(true, Ordering::Relaxed) {
             let error = telemetry::chain(&error);

@@ -1,7 +1,7 @@
-//! TLS of the TCP listener, for use without a proxy.
+//! TLS termination for deployments without a reverse proxy.
 //!
-//! A [`Certificate`] remembers the contents of its files, so that a renewed pair is noticed and a
-//! broken one is reported once.
+//! A [`Certificate`] stores a digest of its files, so that renewals are detected and an invalid key
+//! pair is reported only once.
 
 use crate::limits::CERTIFICATE_BYTES;
 use hyperverge_control_base::settings::ServerSettings;
@@ -15,7 +15,7 @@ use std::sync::Arc;
 use tokio_rustls::TlsAcceptor;
 use tokio_rustls::rustls;
 
-/// Why the certificate or key cannot be used.
+/// An error that occurred while loading the TLS certificate or private key.
 #[derive(Debug, thiserror::Error)]
 pub enum TlsError {
     #[error("{key}: {path}: {source}")]
@@ -25,7 +25,7 @@ pub enum TlsError {
         #[source]
         source: pem::Error,
     },
-    #[error("{key}: {path}: holds no {what} in PEM form")]
+    #[error("{key}: {path}: holds no {expected} in PEM form")]
     Empty { key: &'static str, path: String, what: &'static str },
     #[error("server.tls_key is not the key of the certificate in server.tls_cert")]
     Mismatch,
@@ -35,7 +35,7 @@ pub enum TlsError {
     Both(Box<Self>, Box<Self>),
 }
 
-/// The files of `[server] tls_cert` and `tls_key`, in use.
+/// The certificate and private key loaded from `[server] tls_cert` and `tls_key`.
 #[derive(Clone)]
 pub struct Certificate {
     certificate: String,
@@ -51,10 +51,10 @@ impl std::fmt::Debug for Certificate {
 }
 
 impl Certificate {
-    /// Reads the PEM files that `settings` name. `None` if they do not name both.
+    /// Loads the configured PEM files, or returns `None` unless both are configured.
     ///
     /// # Errors
-    /// If a file cannot be read, or the key does not belong to the certificate.
+    /// Fails if a file can't be read or the key doesn't match the certificate.
     pub fn load(settings: &ServerSettings) -> Result<Option<Self>, TlsError> {
         if settings.tls_cert.is_empty() || settings.tls_key.is_empty() {
             return Ok(None);
@@ -65,20 +65,20 @@ impl Certificate {
         Ok(Some(Self { certificate, key, seen, acceptor }))
     }
 
-    /// Accepts connections with this certificate.
+    /// Returns a TLS acceptor that uses this certificate.
     pub fn acceptor(&self) -> TlsAcceptor {
         self.acceptor.clone()
     }
 
-    /// Whether the files had other contents when `other` was read.
+    /// Returns `true` if `other` was loaded from different file contents.
     pub fn differs_from(&self, other: &Self) -> bool {
         self.seen != other.seen
     }
 
-    /// Reads the files again. `None` if they have not changed.
+    /// Reloads the files, or returns `None` if they haven't changed.
     ///
     /// # Errors
-    /// If they have changed and cannot be used. The old pair stays in use.
+    /// Fails if the new files are invalid, in which case the old certificate stays in use.
     pub fn renew(&mut self) -> Option<Result<(), TlsError>> {
         let found = contents(&self.certificate, &self.key);
         if found == self.seen {
@@ -90,7 +90,7 @@ impl Certificate {
     }
 }
 
-/// A digest of both files. One that cannot be read counts as empty.
+/// Hashes the certificate and key files, treating an unreadable file as empty.
 fn contents(certificate: &str, key: &str) -> [u8; 32] {
     let mut both = Sha256::new();
     for path in [certificate, key] {
@@ -124,6 +124,7 @@ fn acceptor(certificate: &str, key: &str) -> Result<TlsAcceptor, TlsError> {
         (Err(error), Ok(_)) | (Ok(_), Err(error)) => return Err(error),
         (Err(first), Err(second)) => return Err(TlsError::Both(first.into(), second.into())),
     };
+
     let provider = Arc::new(rustls::crypto::ring::default_provider());
     let mut config = rustls::ServerConfig::builder_with_provider(provider)
         .with_safe_default_protocol_versions()

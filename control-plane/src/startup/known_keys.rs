@@ -1,7 +1,7 @@
-//! Compares this process's keys with those of the installation.
+//! Verifies that this process has the installation's keys.
 //!
-//! A replica with other keys must not start. Its tokens would not work, agents would refuse its
-//! sets, and it could not decrypt secrets.
+//! A replica with different keys must not start: its tokens would be invalid, agents would reject
+//! its assignment sets, and it couldn't decrypt secrets.
 
 use hyperverge_control_base::keys::{KeyFileError, KeyKind, KeyState, Keys, NextKey};
 use hyperverge_control_base::settings::Settings;
@@ -9,14 +9,14 @@ use hyperverge_control_store::key_fingerprints::{self, KeyMismatch};
 use hyperverge_control_store::{Store, StoreError};
 use hyperverge_logging::{info, warn};
 
-/// Whether this installation has keys.
+/// Returns `true` if the database has any key fingerprints.
 pub async fn are_known(store: &Store) -> Result<bool, StoreError> {
     let mut tx = store.read().await?;
     Ok(!key_fingerprints::all(&mut tx).await?.is_empty())
 }
 
-/// Stores the fingerprints at the first start. Later, requires the keys that the database knows,
-/// and makes the current ones those of `keys`.
+/// Records the key fingerprints on first startup. On later startups, verifies that `keys` contains
+/// the keys recorded in the database, and activates the current ones.
 pub async fn require_known(store: &Store, keys: &Keys) -> Result<(), KeyMismatch> {
     let mut tx = store.begin().await?;
     let now = tx.now().await?;
@@ -29,7 +29,7 @@ pub async fn require_known(store: &Store, keys: &Keys) -> Result<(), KeyMismatch
     Ok(())
 }
 
-/// Why an interrupted rotation cannot be finished.
+/// An error that occurred while completing an interrupted key rotation.
 #[derive(Debug, thiserror::Error)]
 pub enum RotationError {
     #[error(transparent)]
@@ -38,7 +38,7 @@ pub enum RotationError {
     Store(#[from] StoreError),
 }
 
-/// Uses the next wrapping key if the database is already encrypted with it.
+/// Switches to the pending wrapping key if the database is already encrypted with it.
 pub async fn after_rotation(
     store: &Store,
     settings: &Settings,
@@ -49,10 +49,13 @@ pub async fn after_rotation(
     let known = known.find(|key| (key.kind, key.state) == (KeyKind::Wrapping, KeyState::Current));
     let known = known.map(|key| key.fingerprint);
     drop(tx);
-    // If all keys come from the environment, this process may be unable to read their folder.
+
+    // Avoid touching the key directory unless necessary, as it may be unreadable when all keys come
+    // from the environment.
     if known.as_ref().is_none_or(|known| keys.held().contains(known)) {
         return Ok(keys);
     }
+
     let next = NextKey::find(settings)?.filter(|next| known == Some(next.fingerprint()));
     let Some(next) = next else { return Ok(keys) };
     if next.put_in_place(settings)? {

@@ -1,5 +1,5 @@
-//! The console's files: served, typed, and free of what the policy forbids. Without them, the page says how to
-//! get them.
+//! Tests that the console's files are served with the right content types and comply with the
+//! content security policy. If the console isn't built, the page must explain how to build it.
 
 use hyperverge_test_fixtures::app::App;
 
@@ -15,6 +15,7 @@ async fn the_console_and_all_it_names_are_served() {
         for forbidden in ["<style", "style=", "javascript:", " onclick", "http://", "https://"] {
             assert!(!page.text.contains(forbidden), "{forbidden}");
         }
+
         let files: Vec<&str> =
             page.text.split('"').filter(|part| part.starts_with("/assets/")).collect();
         assert!(!files.is_empty() || page.text.contains("make console"), "{}", page.text);
@@ -23,6 +24,7 @@ async fn the_console_and_all_it_names_are_served() {
             assert!(answer.headers["cache-control"].to_str().unwrap().contains("immutable"));
         }
     }
+
     app.get("/assets/main.rs", "").await.expect(404);
     app.get("/assets/..%2findex.html", "").await.expect(404);
 }

@@ -1,4 +1,5 @@
-//! The store needs no temporary files, and a process notices when it is stuck. See also `tests/disk_full.rs`.
+//! Tests that the store works without temporary files and that a stuck process is detected. See
+//! also `tests/disk_full.rs`.
 
 use hyperverge_control_plane::server;
 use hyperverge_control_store::{Store, params};
@@ -12,9 +13,11 @@ async fn sqlite_needs_no_temporary_files() {
     let rows = "WITH RECURSIVE n(i) AS (SELECT 1 UNION ALL SELECT i + 1 FROM n WHERE i < 5000)
         INSERT INTO key_fingerprints SELECT i, hex(randomblob(100)), 0 FROM n";
     tx.execute(rows, params![]).await.unwrap();
-    // It may fail at any row, so SQLite keeps a journal of the statement.
+
+    // This update could fail on any row, which forces SQLite to keep a statement journal.
     let update = "UPDATE key_fingerprints SET name = name || 'x', fingerprint = fingerprint || 'x'";
     tx.execute(update, params![]).await.unwrap();
+
     let open = std::fs::read_dir("/proc/self/fd").unwrap();
     let open: Vec<_> = open.filter_map(|file| std::fs::read_link(file.ok()?.path()).ok()).collect();
     let temporary = open.iter().find(|file| file.to_string_lossy().contains("etilqs_"));

@@ -1,4 +1,4 @@
-//! Uploaded files of other monitors.
+//! Tests for importing files uploaded from other monitoring tools.
 
 use base64::prelude::{BASE64_STANDARD, Engine};
 use hyperverge_test_fixtures::app::App;
@@ -81,11 +81,12 @@ async fn files_and_variables_come_from_the_request_and_never_from_the_server() {
 async fn broken_and_oversized_files_are_refused() {
     let app = App::new().await;
     let (_, owner) = app.organisation().await;
-    // The report repeats the name for each option that it does not know.
+    // Inflate the report, which repeats the monitor's name for every unknown option.
     let mut repeating: Value = (0..2_000).map(|key| (format!("x{key}"), "a")).collect();
     repeating["name"] = json!("a".repeat(20_000));
     repeating["url"] = json!("https://a.example");
     repeating["type"] = json!("http");
+
     for body in [
         upload("uptime-kuma", repeating.to_string()),
         upload("gatus", "a: ["),

@@ -1,4 +1,4 @@
-//! An installation has one set of keys, whichever process comes first.
+//! Tests that an installation has exactly one set of keys, whichever process starts first.
 
 use hyperverge_control_base::clock;
 use hyperverge_control_base::keys::Keys;

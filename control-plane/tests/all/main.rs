@@ -1,6 +1,8 @@
-//! The tests of the program, and of what only its library has.
+//! Integration tests for the control plane binary and its library crate. Tests that spawn the
+//! binary are in `process`, and their helpers are in `support`.
 //!
-//! They are one program, because each further program is linked again after every change.
+//! The tests share one executable, because each additional executable has to be relinked after
+//! every change.
 
 #![expect(clippy::unwrap_used, reason = "a test fails by panicking")]
 

@@ -1,5 +1,5 @@
-//! A database that was restored from a backup: what waited then notifies nobody, and what
-//! still fails notifies people anew.
+//! Tests that restoring a backup doesn't send stale notifications, and that ongoing failures are
+//! notified again.
 
 use hyperverge_control_core::notification::NoticeKind::{self, Opened, Resolved};
 use hyperverge_control_core::time::TimeDelta;
@@ -9,7 +9,7 @@ use hyperverge_test_fixtures::scene::Scene;
 use hyperverge_test_servers::back_ends::on_both;
 use serde_json::json;
 
-/// Kinds and subjects of the notifications that wait, without dead letters.
+/// Returns the kind and subject of each pending notification, excluding dead letters.
 async fn pending(scene: &Scene) -> Vec<(NoticeKind, String)> {
     let mut tx = scene.fixture.shared.store.read().await.unwrap();
     let sql = "SELECT notice FROM deliveries WHERE state = 'pending' ORDER BY id";
@@ -38,7 +38,7 @@ async fn restored(scene: &Scene) -> Settled {
 async fn waiting_alert_is_withheld_and_sent_anew_only_if_still_true() {
     on_both(async |store| {
         let mut scene = Scene::new(store, 3).await;
-        // One alert is in the outbox, and the other not even that far.
+        // One alert is already in the outbox, while the other hasn't been queued yet.
         let sent = scene.monitor("sent", "a.example", json!({})).await;
         scene.see(&[sent], &[0, 1]).await;
         scene.everything_is_due().await;
@@ -125,6 +125,7 @@ async fn sign_ins_and_enrolment_tokens_of_the_backup_end() {
             tx.execute(row, params![id, id.as_bytes().as_slice()]).await.unwrap();
         }
         tx.commit().await.unwrap();
+
         restored(&scene).await;
         let mut tx = scene.begin().await;
         let usable = "SELECT (SELECT COUNT(*) FROM sessions WHERE revoked_at IS NULL)
@@ -159,6 +160,7 @@ async fn updates_and_reports_that_waited_are_listed_and_not_sent() {
         let due_at = tx.now().await.unwrap() - TimeDelta::from_days(32);
         tx.execute("UPDATE report_schedules SET due_at = $1", params![due_at]).await.unwrap();
         tx.commit().await.unwrap();
+
         let mut listed = restored(&scene).await.unsent;
         listed.dedup_by_key(|it| it.kind.clone());
         let listed: Vec<_> = listed.iter().map(|it| (&*it.kind, &*it.subject)).collect();

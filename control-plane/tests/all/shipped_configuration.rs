@@ -1,11 +1,13 @@
-//! The packaged `control-plane.toml`, in which every key stands commented with its default.
+//! Tests for the packaged `control-plane.toml`, which lists every setting, commented out, with its
+//! default value.
 
 use hyperverge_control_base::settings::Settings;
 use hyperverge_protocol::settings::layered;
 use serde_json::Value;
 
 const SHIPPED: &str = include_str!("../../../packaging/config/control-plane.toml");
-/// The files of formats 1 to 4. Installations have them, with changes of their own.
+/// The configuration files released for formats 1 to 4, which installations still use with local
+/// changes.
 const RELEASED: [&str; 4] = [
     include_str!("../../../testing/scenarios/released/control-plane.toml"),
     include_str!("../../../testing/scenarios/released/format-2/control-plane.toml"),
@@ -13,7 +15,8 @@ const RELEASED: [&str; 4] = [
     include_str!("../../../testing/scenarios/released/format-4/control-plane.toml"),
 ];
 
-/// The file with each `#key = value` set; prose has a blank after its `#`.
+/// Uncomments every `#key = value` line. Prose comments are unaffected, because they have a space
+/// after the `#`.
 fn with_every_key_set(file: &str) -> String {
     file.lines().map(|line| uncommented(line).unwrap_or(line)).collect::<Vec<_>>().join("\n")
 }
@@ -39,7 +42,7 @@ fn each_commented_key_is_known_and_shows_its_default() {
 fn each_released_key_is_known_and_has_the_same_default() {
     let mut released =
         RELEASED.map(|file| layered::<Settings>(Some(&with_every_key_set(file)), &[]).unwrap());
-    // Results take a sixtieth of the space of format 1, so more of them are kept.
+    // The default retention is longer than in format 1, where results took 60 times more space.
     assert_eq!(released[0].retention.results_days, 30);
     released[0].retention = Settings::default().retention;
     for settings in released {

@@ -1,8 +1,8 @@
-//! Every route against every sort of caller.
+//! Tests authorisation and tenant isolation for every route and every kind of caller.
 //!
-//! A route that the document knows and this table does not fails the test. So
-//! does a caller of another organisation who gets anything but 404, and a list
-//! that shows one organisation's things to another.
+//! The tests fail if a route in the OpenAPI document is missing from the table of cases, if a
+//! request for another organisation's resource returns anything but HTTP 404, or if a list includes
+//! another organisation's resources.
 
 use crate::support::operations::{World, ends, rows, unique};
 use http::Method;
@@ -21,6 +21,7 @@ async fn each_route_answers_each_caller_as_it_should() {
             assert_eq!(answer.status, row.status, "{name}, anonymous: {answer:?}");
             continue;
         };
+
         let (answer, _) = world.call(&row, "").await;
         assert_eq!(answer.status, 401, "{name}, anonymous: {answer:?}");
         let path = row.path.replace("{id}", &unique("x")).replace("{email}", "a@example.com");
@@ -28,17 +29,19 @@ async fn each_route_answers_each_caller_as_it_should() {
             let answer = world.app.call(row.method.clone(), &path, token, (row.body)()).await;
             assert_eq!(answer.status, 401, "{name}, {why} API token: {answer:?}");
         }
+
         if !ends(&row) {
             let (answer, thing) = world.call(&row, &world.stranger).await;
             let expected = match row.path {
                 path if path.contains('{') => 404,
-                // The page that it would be on is not theirs.
+                // The post refers to a status page that belongs to a different organisation.
                 "/api/v1/status-posts" if row.method == Method::POST => 422,
                 _ => row.status,
             };
             assert_eq!(answer.status, expected, "{name}, stranger: {answer:?}");
             assert!(thing.is_empty() || !answer.text.contains(&thing), "{name}: {answer:?}");
         }
+
         let callers = [
             (Role::Viewer, &world.viewer),
             (Role::Editor, &world.editor),
@@ -66,6 +69,7 @@ fn every_route_has_its_row() {
             routes.insert(format!("{} {path}", method.to_uppercase()));
         }
     }
+
     let rows: BTreeSet<String> =
         rows().iter().map(|row| format!("{} {}", row.method, row.path)).collect();
     let missing: Vec<_> = routes.difference(&rows).collect();

@@ -1,4 +1,5 @@
-//! A client of the running program: one request for each connection, with any headers.
+//! A minimal blocking HTTP client that sends one request per connection and allows arbitrary
+//! headers.
 
 use crate::support::program::{Place, Program};
 use serde_json::{Value, json};
@@ -7,7 +8,7 @@ use std::net::{SocketAddr, TcpListener, TcpStream};
 
 pub(crate) const PASSWORD: &str = "correct horse battery";
 
-/// A server and the headers that each request to it has.
+/// An HTTP client for one server, with headers that are sent on every request.
 #[derive(Debug, Clone)]
 pub(crate) struct Client {
     address: SocketAddr,
@@ -17,7 +18,7 @@ pub(crate) struct Client {
 #[derive(Debug)]
 pub(crate) struct Answer {
     pub(crate) status: u16,
-    /// In lower case.
+    /// The status line and headers, converted to lowercase.
     pub(crate) head: String,
     pub(crate) body: String,
 }
@@ -40,18 +41,19 @@ impl Client {
         self.with("authorization", &format!("Bearer {token}"))
     }
 
-    /// The same client, for another server.
+    /// Returns a client with the same headers that connects to `address`.
     pub(crate) fn at(&self, address: SocketAddr) -> Self {
         Self { address, ..self.clone() }
     }
 
-    /// Sends the whole body before it reads the answer, as simple clients do.
+    /// Sends a request, writing the entire body before reading the response, as simple clients do.
     pub(crate) fn send(&self, method: &str, path: &str, body: &[u8]) -> Answer {
         let mut head = format!("{method} {path} HTTP/1.0\r\ncontent-length: {}\r\n", body.len());
         head.extend(self.headers.iter().map(|(name, value)| format!("{name}: {value}\r\n")));
         let mut stream = TcpStream::connect(self.address).unwrap();
         stream.write_all(format!("{head}\r\n").as_bytes()).unwrap();
         stream.write_all(body).unwrap();
+
         let mut answer = String::new();
         stream.read_to_string(&mut answer).unwrap();
         let (head, body) = answer.split_once("\r\n\r\n").expect("an answer");
@@ -72,7 +74,7 @@ impl Client {
         self.with_token(tokens["access_token"].as_str().unwrap())
     }
 
-    /// Creates a heartbeat monitor, and returns the path at which its job reports.
+    /// Creates a heartbeat monitor and returns the path of its ping URL.
     pub(crate) fn new_job(&self) -> String {
         let job = json!({ "name": "backup", "kind": "heartbeat", "target": "backup" });
         let job = self.post("/monitors", &job).json();
@@ -83,7 +85,7 @@ impl Client {
 }
 
 impl Answer {
-    /// The body of a successful answer.
+    /// Asserts that the request succeeded, and parses the body as JSON.
     #[track_caller]
     pub(crate) fn json(&self) -> Value {
         assert!((200..300).contains(&self.status), "{self:?}");
@@ -95,7 +97,7 @@ pub(crate) fn credentials(email: &str) -> Value {
     json!({ "email": email, "password": PASSWORD })
 }
 
-/// A place whose control planes send mail only to a socket of the test.
+/// A test installation that sends all email to a socket owned by the test.
 pub(crate) struct Site {
     pub(crate) place: Place,
     mail: TcpListener,
@@ -106,7 +108,7 @@ impl Site {
         Self { place: Place::new(), mail: TcpListener::bind("127.0.0.1:0").unwrap() }
     }
 
-    /// The command `serve` with these settings, each as `key=value`.
+    /// Builds the `serve` command with the given `key=value` settings.
     pub(crate) fn command(&self, settings: &[&str]) -> std::process::Command {
         let mail = format!("mail.smtp_url=smtp://{}", self.mail.local_addr().unwrap());
         let mut command = self.place.command(&["serve", "--set", &mail]);
@@ -118,7 +120,7 @@ impl Site {
         Program::start(self.command(settings))
     }
 
-    /// Creates an organisation, and signs its owner in.
+    /// Creates an organisation and returns a client signed in as its owner.
     pub(crate) fn organisation(&self, program: &Program, name: &str) -> Client {
         let email = format!("owner@{name}.example");
         let create = ["organisation", "create", "--name", name, "--owner-email", &email];

@@ -11,7 +11,7 @@ pub(crate) const PASSPHRASE: (&str, &str) =
     ("HYPERVERGE_BACKUP_PASSPHRASE", "correct horse battery");
 
 impl Place {
-    /// A place where a control plane ran once.
+    /// Creates an installation, and initialises it by starting the control plane once.
     pub(crate) fn installed() -> Self {
         let place = Self::new();
         drop(place.serve(&[]));
@@ -24,7 +24,7 @@ impl Place {
         output
     }
 
-    /// What a command that has to fail says.
+    /// Runs a command, asserts that it fails, and returns its standard error.
     pub(crate) fn refuses(&self, args: &[&str], environment: &[(&str, &str)]) -> String {
         let output = self.run(args, environment, "");
         assert_eq!(output.code, Some(1), "{args:?}: {output:?}");
@@ -35,7 +35,7 @@ impl Place {
         fs::read_to_string(self.path().join("keys").join(name)).unwrap()
     }
 
-    /// Makes the keys of an installation on this database, as a first start does.
+    /// Generates keys and registers them in `database`, as the first startup would.
     pub(crate) async fn make_keys(&self, database: &str) -> (Settings, Keys) {
         let mut settings = Settings::default();
         settings.database.url = Secret::new(database);

@@ -20,11 +20,11 @@ const CHANNEL: &str = "everywhere";
 const MONITOR: &str = "corrected";
 const STATUS_PAGE: &str = "written-on";
 
-/// One route: who may call it at least, what it is sent, what it answers then.
+/// A test case for one route, with the required role, a request body and the expected status.
 pub(crate) struct Row {
     pub(crate) method: Method,
     pub(crate) path: &'static str,
-    /// `None`: everybody, signed in or not.
+    /// The minimum role required, or `None` if the route is public.
     pub(crate) least: Option<Role>,
     pub(crate) body: fn() -> Value,
     pub(crate) status: u16,
@@ -50,7 +50,7 @@ fn monitor() -> Value {
     json!({ "name": unique("m"), "target": "https://example.com/" })
 }
 
-/// A webhook that our own rules keep from being reached.
+/// Returns a webhook channel whose URL is blocked by the egress rules.
 fn channel() -> Value {
     json!({ "name": unique("c"), "kind": "webhook", "config": { "url": "https://127.0.0.1:1/" } })
 }
@@ -59,7 +59,7 @@ fn preview() -> Value {
     json!({ "kind": "email", "config": { "to": ["a@example.com"] } })
 }
 
-/// A route to the channel that each organisation of [`World`] has.
+/// Returns a route to the channel that exists in both [`TenancyFixture`] organisations.
 fn route() -> Value {
     json!({ "name": unique("r"), "channels": [CHANNEL] })
 }
@@ -89,7 +89,7 @@ fn schedule() -> Value {
     json!({ "name": unique("s"), "to": ["a@example.com"] })
 }
 
-/// A correction of the monitor that each organisation of [`World`] has.
+/// Returns a correction for the monitor that exists in both [`TenancyFixture`] organisations.
 fn correction() -> Value {
     let now = clock::wall_ms();
     json!({ "kind": "outage", "monitors": [MONITOR], "starts_at": now - TimeDelta::from_mins(1), "ends_at": now, "reason": "why" })
@@ -183,7 +183,7 @@ fn about_outages() -> Vec<Row> {
         row(get.clone(), "/api/v1/board/page", Viewer, nothing, 200),
         row(get.clone(), "/api/v1/deliveries", Viewer, nothing, 200),
         row(get.clone(), "/api/v1/capacity", Admin, nothing, 200),
-        // The monitors stand in the query; `history.rs` tells of one that is there.
+        // These routes require monitors in the query string. `history.rs` covers the success case.
         row(get.clone(), "/api/v1/history", Viewer, nothing, 422),
         row(get.clone(), "/api/v1/board/checks", Viewer, nothing, 422),
         row(get.clone(), "/api/v1/monitors/{id}/series", Viewer, nothing, 200),
@@ -194,9 +194,9 @@ fn about_outages() -> Vec<Row> {
         row(post.clone(), "/api/v1/imports/curl", Editor, || json!({ "command": "curl a" }), 200),
         row(get.clone(), "/api/v1/monitors/{id}/references", Viewer, nothing, 200),
         row(post.clone(), "/api/v1/monitors/{id}/check", Editor, nothing, 200),
-        // No agent has checked it, so its address is unknown.
+        // The monitor has never been checked, so there is no IP address to trace.
         row(post.clone(), "/api/v1/monitors/{id}/trace", Editor, nothing, 409),
-        // The monitor is of another kind; `heartbeats.rs` tells of jobs.
+        // These routes require a heartbeat monitor. `heartbeats.rs` covers the success case.
         row(get.clone(), "/api/v1/monitors/{id}/heartbeat", Viewer, nothing, 409),
         row(post.clone(), "/api/v1/monitors/{id}/heartbeat/rotate-key", Editor, nothing, 409),
         row(get.clone(), "/api/v1/incidents/{id}/lanes", Viewer, nothing, 200),
@@ -207,7 +207,7 @@ fn about_outages() -> Vec<Row> {
         row(get.clone(), "/api/v1/incidents/{id}/timeline", Viewer, nothing, 200),
         row(get.clone(), "/api/v1/incidents/{id}/explain", Viewer, nothing, 200),
         row(get.clone(), "/api/v1/monitors/{id}/explain", Viewer, nothing, 200),
-        // The monitor stands in the body; `backtests.rs` tells of one that is there.
+        // The monitor in the body doesn't exist. `backtests.rs` covers the success case.
         row(post.clone(), "/api/v1/backtests", Viewer, || json!({ "monitor": "m" }), 422),
         row(post.clone(), "/api/v1/incidents/{id}/acknowledge", Editor, nothing, 200),
         row(Method::DELETE, "/api/v1/incidents/{id}/acknowledge", Editor, nothing, 200),
@@ -253,13 +253,13 @@ fn about_reports() -> Vec<Row> {
     ]
 }
 
-/// Resources that have the same routes, and routes that have two paths.
+/// Returns the cases for resources with standard CRUD routes, and for routes that have an alias.
 fn about_resources() -> Vec<Row> {
     use Role::{Admin, Editor, Viewer};
     let (get, post) = (Method::GET, Method::POST);
     let mut rows = vec![
         row(get.clone(), "/api/v1/sources", Viewer, nothing, 200),
-        // There is no such source and no such monitor; `pipelines.rs` has both.
+        // The source and the monitor don't exist. `pipelines.rs` covers the success cases.
         row(
             post.clone(),
             "/api/v1/sources/rename",
@@ -275,6 +275,7 @@ fn about_resources() -> Vec<Row> {
         row(Method::PATCH, "/api/v1/secrets/{id}", Editor, || json!({ "value": "new" }), 200),
         row(Method::DELETE, "/api/v1/secrets/{id}", Admin, nothing, 204),
     ];
+
     type Body = fn() -> Value;
     let plain: [(&str, &str, Body); 7] = [
         ("/api/v1/objectives", "/api/v1/objectives/{id}", objective),
@@ -294,6 +295,7 @@ fn about_resources() -> Vec<Row> {
             row(Method::DELETE, one, Editor, nothing, 204),
         ]);
     }
+
     for (list, one) in
         [("/api/v1/monitors", "/api/v1/monitors/{id}"), ("/monitors", "/monitors/{id}")]
     {
@@ -306,6 +308,7 @@ fn about_resources() -> Vec<Row> {
             row(Method::DELETE, one, Editor, nothing, 204),
         ]);
     }
+
     for path in ["/api/v1/monitors/{id}/regions", "/monitors/{id}/regions"] {
         rows.push(row(get.clone(), path, Viewer, nothing, 200));
     }
@@ -316,7 +319,7 @@ fn about_resources() -> Vec<Row> {
         rows.push(public(post.clone(), path, login, 401));
     }
     for path in ["/api/v1/auth/register", "/auth/register"] {
-        // Registering has its own story; here it must only not ask for a token.
+        // Only check that no token is required. Registration itself is tested separately.
         rows.push(public(post.clone(), path, || json!({ "email": "x", "password": "x" }), 422));
     }
     for path in ["/api/v1/auth/refresh", "/auth/refresh"] {
@@ -336,7 +339,7 @@ fn about_people() -> Vec<Row> {
         public(post.clone(), "/api/v1/auth/join", link, 410),
         public(post.clone(), "/api/v1/auth/reset", link, 410),
         public(get.clone(), "/api/v1/auth/methods", nothing, 200),
-        // No provider is set up; `console.rs` of the scenarios has one.
+        // No SSO provider is configured here. The `console.rs` scenario covers SSO.
         public(get.clone(), "/api/v1/auth/oidc/begin", nothing, 404),
         public(get.clone(), "/api/v1/auth/oidc/callback", nothing, 303),
         public(
@@ -354,7 +357,7 @@ fn about_people() -> Vec<Row> {
         ),
         row(get.clone(), "/api/v1/me/sessions", Viewer, nothing, 200),
         row(Method::DELETE, "/api/v1/me/sessions", Viewer, nothing, 204),
-        // Nobody has the session; `people.rs` tells of one that is there.
+        // The session doesn't exist. `people.rs` covers the success case.
         row(Method::DELETE, "/api/v1/me/sessions/{id}", Viewer, nothing, 404),
         row(
             post.clone(),
@@ -377,7 +380,7 @@ fn about_people() -> Vec<Row> {
         row(Method::DELETE, "/api/v1/people/{id}", Admin, nothing, 204),
         row(Method::DELETE, "/api/v1/people/invitations/{email}", Admin, nothing, 204),
         row(get.clone(), "/api/v1/people/{id}/access", Admin, nothing, 200),
-        // There is no second factor and no provider; `people/` has both.
+        // Neither 2FA nor SSO is set up here. The tests in `people/` cover both.
         row(Method::DELETE, "/api/v1/people/{id}/second-factor", Admin, nothing, 409),
         row(Method::PUT, "/api/v1/people/{id}/provider", Admin, || json!({ "subject": "1" }), 409),
         row(Method::DELETE, "/api/v1/people/{id}/provider", Admin, nothing, 409),
@@ -411,7 +414,7 @@ async fn subscriber(app: &App, organisation_id: OrganisationId) -> SubscriberId 
     new.id
 }
 
-/// Whoever calls it is signed out.
+/// Returns `true` if calling the route signs the caller out.
 pub(crate) fn ends(row: &Row) -> bool {
     row.path.ends_with("/auth/logout")
         || row.path.ends_with("/me/sessions") && row.method == Method::DELETE
@@ -423,8 +426,10 @@ async fn ended_tokens(app: &App, admin: &str) -> [String; 2] {
         (made["id"].as_str().unwrap().to_owned(), made["token"].as_str().unwrap().to_owned())
     };
     let (revoked, expired) = (make().await, make().await);
+
     let path = format!("/api/v1/api-tokens/{}", revoked.0);
     app.call(Method::DELETE, &path, admin, Value::Null).await.expect(204);
+
     let mut tx = app.shared.store.begin().await.unwrap();
     let id: ApiTokenId = expired.0.parse().unwrap();
     tx.execute("UPDATE api_tokens SET expires_at = 1 WHERE id = $1", params![id]).await.unwrap();
@@ -432,7 +437,7 @@ async fn ended_tokens(app: &App, admin: &str) -> [String; 2] {
     [revoked.1, expired.1]
 }
 
-/// Two organisations and the people of one.
+/// Two organisations, with access tokens for each role in the first and for an owner of the second.
 pub(crate) struct World {
     pub(crate) app: App,
     pub(crate) organisation: OrganisationId,
@@ -440,7 +445,7 @@ pub(crate) struct World {
     pub(crate) editor: String,
     pub(crate) viewer: String,
     pub(crate) stranger: String,
-    /// API tokens, one that is revoked and one that has expired.
+    /// One revoked API token and one expired API token.
     pub(crate) ended: [String; 2],
 }
 
@@ -457,6 +462,7 @@ impl World {
             body["name"] = json!(CHANNEL);
             app.post("/api/v1/channels", &admin, body).await.expect(201);
         }
+
         let admin = app.member(organisation, Role::Admin).await;
         let page = json!({ "name": STATUS_PAGE, "title": "Acme" });
         app.post("/api/v1/status-pages", &admin, page).await.expect(201);
@@ -471,7 +477,7 @@ impl World {
         }
     }
 
-    /// Makes a new thing of the sort that `path` is about; its id.
+    /// Creates a resource of the type that `path` refers to, and returns its ID.
     pub(crate) async fn thing(&self, path: &str) -> String {
         let resource = path.trim_start_matches("/api/v1").split('/').nth(1).unwrap();
         let (path, body) = match resource {
@@ -520,7 +526,8 @@ impl World {
         made["id"].as_str().unwrap().to_owned()
     }
 
-    /// Calls the row about a thing of its own; the answer and the thing's id.
+    /// Sends the case's request for a newly created resource, and returns the response and the
+    /// resource's ID.
     pub(crate) async fn call(&self, row: &Row, token: &str) -> (Answer, String) {
         let thing = self.thing(row.path).await;
         let path = row.path.replace("{id}", &thing).replace("{email}", &thing);

@@ -1,4 +1,4 @@
-//! Runs the program in a scratch directory.
+//! Runs the control plane binary in a temporary directory.
 
 use crate::support::client::Client;
 use rustix::process::{Pid, Signal, kill_process};
@@ -11,12 +11,12 @@ use tempfile::TempDir;
 
 const BINARY: &str = env!("CARGO_BIN_EXE_hyperverge-control-plane");
 
-/// A directory with a database and keys, and what was run there.
+/// A temporary directory holding the database and keys for commands run by a test.
 pub(crate) struct Place {
     pub(crate) dir: TempDir,
 }
 
-/// What a command that ended said.
+/// The exit code and output of a finished command.
 #[derive(Debug)]
 pub(crate) struct Output {
     pub(crate) code: Option<i32>,
@@ -33,13 +33,13 @@ impl Place {
         self.dir.path()
     }
 
-    /// Starts a command and does not wait for it.
+    /// Spawns a command without waiting for it to finish.
     pub(crate) fn start(&self, args: &[&str], environment: &[(&str, &str)]) -> Child {
         let mut command = self.command(args);
         command.envs(environment.iter().copied()).stdin(Stdio::null()).spawn().unwrap()
     }
 
-    /// A file or folder in it, as text.
+    /// Returns the path of `name` within the installation's directory, as a string.
     pub(crate) fn at(&self, name: &str) -> String {
         self.path().join(name).display().to_string()
     }
@@ -59,7 +59,7 @@ impl Place {
         command
     }
 
-    /// Runs a command to its end.
+    /// Runs a command to completion, with `input` on standard input.
     pub(crate) fn run(&self, args: &[&str], environment: &[(&str, &str)], input: &str) -> Output {
         let mut child = self.command(args).envs(environment.iter().copied()).spawn().unwrap();
         child.stdin.take().unwrap().write_all(input.as_bytes()).ok();
@@ -71,7 +71,7 @@ impl Place {
         }
     }
 
-    /// Starts `serve` and waits until it listens.
+    /// Starts `serve` and waits until it is listening.
     pub(crate) fn serve(&self, args: &[&str]) -> Program {
         let mut all = vec!["serve"];
         all.extend_from_slice(args);
@@ -79,7 +79,7 @@ impl Place {
     }
 }
 
-/// A running `serve`; killed when dropped.
+/// A running `serve` process, which is killed on drop.
 pub(crate) struct Program {
     child: Child,
     log: Option<BufReader<ChildStderr>>,
@@ -87,12 +87,12 @@ pub(crate) struct Program {
 }
 
 impl Program {
-    /// Runs a command that serves and waits until it listens.
+    /// Spawns the server and waits until it is listening.
     pub(crate) fn start(command: Command) -> Self {
         Self::spawn(command).listening()
     }
 
-    /// Runs a command and does not wait.
+    /// Spawns the server without waiting for it to start listening.
     pub(crate) fn spawn(mut command: Command) -> Self {
         let mut child = command.spawn().unwrap();
         let log = child.stderr.take().map(BufReader::new);
@@ -105,24 +105,25 @@ impl Program {
         self
     }
 
-    /// Whether it handles SIGHUP, which ends a process that does not.
+    /// Returns `true` once the process has installed its SIGHUP handler. Until then, SIGHUP would
+    /// terminate it.
     pub(crate) fn handles_hangup(&self) -> bool {
         u64::from_str_radix(&self.status("SigCgt:"), 16).unwrap() & 1 == 1
     }
 
-    /// The most memory that it has used so far.
+    /// Returns the process's peak resident memory, in KiB.
     pub(crate) fn peak_memory_kib(&self) -> u64 {
         self.status("VmHWM:").parse().unwrap()
     }
 
-    /// A value that the kernel reports about the process.
+    /// Reads a field from `/proc/<pid>/status`.
     fn status(&self, name: &str) -> String {
         let status = std::fs::read_to_string(format!("/proc/{}/status", self.child.id())).unwrap();
         let value = status.lines().find_map(|line| line.strip_prefix(name)).unwrap();
         value.split_whitespace().next().unwrap().to_owned()
     }
 
-    /// Reads the log up to the line with this message.
+    /// Reads the log until a line has the given message, and returns that line.
     pub(crate) fn wait_for(&mut self, message: &str) -> Value {
         let log = self.log.as_mut().unwrap();
         let mut seen = String::new();
@@ -137,12 +138,12 @@ impl Program {
         }
     }
 
-    /// Closes the end of the pipe that its log is read from.
+    /// Closes the read end of the process's log pipe.
     pub(crate) fn close_log(&mut self) {
         self.log = None;
     }
 
-    /// Waits for its end while nobody reads its log.
+    /// Waits for the process to exit, without reading its log.
     pub(crate) fn end_unread(mut self) -> Option<i32> {
         self.child.wait().unwrap().code()
     }
@@ -151,7 +152,7 @@ impl Program {
         kill_process(Pid::from_child(&self.child), signal).unwrap();
     }
 
-    /// Waits for its end; exit code and the rest of its log.
+    /// Waits for the process to exit, and returns its exit code and remaining log output.
     pub(crate) fn end(mut self) -> (Option<i32>, String) {
         let mut rest = String::new();
         self.log.take().unwrap().read_to_string(&mut rest).unwrap();
@@ -162,19 +163,19 @@ impl Program {
         Client::new(self.address)
     }
 
-    /// An HTTP GET; status and body.
+    /// Sends a GET request and returns the status code and body.
     pub(crate) fn get(&self, path: &str) -> (u16, String) {
         let answer = self.client().get(path);
         (answer.status, answer.body)
     }
 
-    /// Posts JSON as the user of `token`; the answer, which must be a good one.
+    /// Posts JSON with the given bearer token, asserts success, and returns the response body.
     pub(crate) fn post(&self, path: &str, token: &str, body: &Value) -> Value {
         self.client().with_token(token).post(path, body).json()
     }
 }
 
-/// The command with a limit of the shell's `ulimit`, such as `-n 256`.
+/// Wraps `command` in a shell that applies a `ulimit` option, such as `-n 256`.
 pub(crate) fn limited(command: &Command, limit: &str) -> Command {
     let mut limited = Command::new("sh");
     limited.args(["-c", &format!("ulimit {limit} && exec \"$0\" \"$@\"")]);

@@ -3,14 +3,14 @@
 use crate::support::client::{Answer, Client};
 use serde_json::json;
 
-/// Each client has ten requests at once, and then one in a second.
+/// Settings that allow each client a burst of ten requests, followed by one request per second.
 pub(crate) const LOW: [&str; 3] = [
     "limits.token_requests_per_second=1",
     "limits.address_requests_per_second=1",
     "server.trusted_proxies=127.0.0.1",
 ];
 
-/// Sends requests until one is refused.
+/// Sends requests until one is rate limited, and returns that response.
 pub(crate) fn refusal(send: impl Fn(u32) -> Answer) -> Answer {
     (0..200).map(send).find(|answer| answer.status == 429).expect("a refusal")
 }

@@ -5,7 +5,7 @@ use crate::support::program::Place;
 use hyperverge_test_servers::back_ends::fresh_postgres;
 use std::process::Command;
 
-/// Runs a command as it was printed.
+/// Runs a printed command verbatim in a shell, and asserts that it succeeds.
 fn shell(command: &str, password: &str) {
     let programs = concat!(env!("CARGO_MANIFEST_DIR"), "/../scripts/with-postgres");
     let script = format!("PATH=\"$(\"$0\" --find):$PATH\"; {command}");
@@ -15,7 +15,7 @@ fn shell(command: &str, password: &str) {
     assert!(output.status.success(), "{command}: {}", String::from_utf8_lossy(&output.stderr));
 }
 
-/// The command for the operator to run, out of what was printed.
+/// Extracts the suggested `pg_dump` or `pg_restore` command from `output`.
 fn printed(output: &str) -> &str {
     let command = output.lines().find(|line| line.starts_with("  pg_"));
     command.unwrap_or_else(|| panic!("no command in {output}")).trim()
@@ -30,6 +30,7 @@ async fn on_postgresql_the_commands_that_it_prints_move_the_database() {
     let create = ["organisation", "create", "--name", "acme", "--owner-email", "a@example.com"];
     assert_eq!(place.run(&create, &database, "a good long password\n").code, Some(0));
     place.make_keys(&old).await;
+
     let keys = format!("keys.dir={}", place.at("keys"));
     let file = place.at("b");
     let made = place.run(&["backup", "--set", &keys, &file], &database, "");

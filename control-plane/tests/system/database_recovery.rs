@@ -9,7 +9,7 @@ use hyperverge_test_servers::gate::Gate;
 use sqlx::{AssertSqlSafe, Connection, PgConnection};
 use std::time::Duration;
 
-/// One write, as every task does it.
+/// Performs a small write transaction, like those of the background tasks.
 async fn write(store: &Store) -> Result<(), StoreError> {
     let mut tx = store.begin().await?;
     leases::acquire(&mut tx, OrganisationId::nil(), "test", clock::new_id(), TimeDelta::ZERO)
@@ -17,7 +17,7 @@ async fn write(store: &Store) -> Result<(), StoreError> {
     tx.commit().await
 }
 
-/// Waits until the store takes writes again.
+/// Waits until the store accepts writes again.
 async fn recovers(store: &Store) {
     let mut rounds = tokio::time::interval(Duration::from_millis(100));
     let again = async {
@@ -31,7 +31,7 @@ async fn recovers(store: &Store) {
 #[tokio::test]
 async fn the_pool_follows_the_server_that_accepts_writes() {
     let (first, second) = (fresh_postgres().await, fresh_postgres().await);
-    // As a standby, the second has the same tables.
+    // Migrate the second database, so that it has the same tables as a real standby would.
     Store::open(&second).await.unwrap().close().await;
     let store = Store::open(&format!("{first},{second}")).await.unwrap();
     write(&store).await.unwrap();
@@ -82,7 +82,8 @@ async fn a_server_that_vanishes_without_a_word_is_given_up() {
     write(&store).await.unwrap();
 
     gate.freeze();
-    // The connections that exist stay silent for ever; new ones reach the server's successor.
+    // Simulate a failover in which existing connections hang forever, while new connections reach
+    // the replacement server.
     let (lost, ()) = tokio::join!(under_way.now(), recovers(&store));
     assert!(lost.unwrap_err().is_unavailable());
 }

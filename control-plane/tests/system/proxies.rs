@@ -1,4 +1,4 @@
-//! The manual's examples for nginx and Caddy, with the real programs.
+//! Tests the documented nginx and Caddy configurations against the real proxies.
 
 use crate::support::client::{Client, Site};
 use hyperverge_ports::ReservedPort;
@@ -9,7 +9,7 @@ use std::process::{Child, Command, Stdio};
 
 const MANUAL: &str = include_str!("../../../docs/operations/configure.md");
 
-/// Ends the proxy when it is dropped.
+/// A reverse proxy process, which is killed on drop.
 struct Proxy(Child);
 
 impl Drop for Proxy {
@@ -19,17 +19,19 @@ impl Drop for Proxy {
     }
 }
 
-/// The example that has `word`, for a control plane at `upstream`.
+/// Returns the documented example that contains `keyword`, rewritten to forward to `upstream`.
 fn example(word: &str, upstream: SocketAddr) -> String {
     let mut blocks = MANUAL.split("```text\n").skip(1).filter_map(|rest| rest.split("```").next());
     let block = blocks.find(|block| block.contains(word)).expect("an example");
     block.replace("127.0.0.1:4000", &upstream.to_string())
 }
 
-/// Starts the proxy that `configure` sets up in a folder, for an address and a control plane.
+/// Asserts that a proxy hides `/metrics` and forwards large bodies. `configure` builds the proxy's
+/// command from a directory, a listen address and the upstream address.
 fn hides_metrics_and_takes_a_large_apply(configure: fn(&Path, SocketAddr, SocketAddr) -> Command) {
     let site = Site::new();
     let program = site.serve(&[]);
+
     let port = ReservedPort::reserve().unwrap();
     let address = port.address().parse().unwrap();
     let mut command = configure(site.place.path(), address, program.address);
@@ -39,16 +41,21 @@ fn hides_metrics_and_takes_a_large_apply(configure: fn(&Path, SocketAddr, Socket
     while TcpStream::connect(address).is_err() {
         assert_eq!(proxy.0.try_wait().unwrap(), None, "the proxy has ended");
     }
+
     for path in ["/metrics", "/metrics/", "/metrics//", "//metrics", "/metrics/?a"] {
-        // A proxy that passes it on unchanged may add no header.
+        // The proxy itself must block these paths, because a request forwarded without extra
+        // headers looks like a direct one.
         assert_eq!(program.get(path).0, if path == "//metrics" { 404 } else { 200 }, "{path}");
         assert_eq!(Client::new(address).get(path).status, 404, "{path}");
     }
     assert_eq!(owner.get("/api/v1/metrics/probes").status, 200);
-    // The largest body reaches the control plane, which refuses it at its first byte.
+
+    // A maximum-size body must reach the control plane, which rejects its first byte as invalid
+    // JSON.
     let body = format!("x{}", " ".repeat((32 << 20) - 1));
     let refused = owner.send("POST", "/api/v1/apply", body.as_bytes());
     assert!(refused.body.contains("the body must be JSON"), "{refused:?}");
+
     let monitor = json!({ "kind": "Monitor", "name": "shop", "target": "https://shop.example" });
     let body = json!({ "source": "files", "resources": [monitor] });
     let body = format!("{body}{}", " ".repeat(2 << 20));

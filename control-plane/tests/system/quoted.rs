@@ -1,6 +1,8 @@
-//! What a client sends by mistake in the wrong place comes back in no error and no log line.
+//! Tests that a secret accidentally sent in the wrong field is never echoed in an error response or
+//! a log line.
 //!
-//! The places come from the OpenAPI document, so a new field or parameter is tried too.
+//! Fields and parameters are taken from the OpenAPI document, so new ones are covered
+//! automatically.
 
 use crate::places::{fields, with};
 use crate::support::operations::{Row, World, ends, rows};
@@ -16,12 +18,12 @@ use std::sync::{Arc, Mutex};
 use tracing::level_filters::LevelFilter;
 use tracing::subscriber::DefaultGuard;
 
-/// Shaped like an access token.
+/// A secret that looks like an access token.
 const TOKEN: &str = "ghp_16C7e42F292c6912E7710c838347Ae178B4a";
-/// Shaped like a name that the rules allow.
+/// A secret that is also a valid resource name.
 const NAME: &str = "tok-16c7e42f292c6912e7710c838347ae178b4a";
 
-/// Every log line of this thread since it was last looked at.
+/// Captures the current thread's log output until it is taken.
 #[derive(Clone, Default)]
 struct Log(Arc<Mutex<Vec<u8>>>);
 
@@ -51,9 +53,10 @@ struct Probe {
     world: World,
     log: Log,
     secret: &'static str,
-    /// Makes each secret a new one: a name that exists is no error.
+    /// Makes each secret unique, because referring to a name that already exists wouldn't cause an
+    /// error.
     sent: AtomicU32,
-    /// Each request whose secret came back.
+    /// Descriptions of the requests that leaked the secret.
     leaks: Mutex<Vec<String>>,
 }
 
@@ -92,7 +95,7 @@ impl Probe {
         assert!(leaks.is_empty(), "{} leaks:\n{}", leaks.len(), leaks.join("\n"));
     }
 
-    /// What a field can hold instead of what it should.
+    /// Returns invalid field values of various types, each containing the secret.
     fn values(&self) -> Vec<Value> {
         let secret = &self.new_secret();
         vec![
@@ -110,16 +113,18 @@ impl Probe {
         let thing = self.world.thing(row.path).await;
         let path = row.path.replace("{id}", &thing).replace("{email}", &thing);
         let _guard = self.log.start();
+
         let operation = &document["paths"][row.path][row.method.as_str().to_lowercase()];
         let content = &operation["requestBody"]["content"];
         if content.is_object() {
             let schema = match &content["application/json"]["schema"] {
-                // A merge patch of a monitor.
+                // The route takes a merge patch of a monitor, so use the monitor's schema.
                 Value::Null => &document["components"]["schemas"]["MonitorSpec"],
                 schema => schema,
             };
             self.bodies(row, &path, schema, document).await;
         }
+
         let secret = self.secret;
         let mut paths = vec![
             row.path.replace("{id}", secret),
@@ -145,6 +150,7 @@ impl Probe {
                 self.send(&row.method, path, with(base.clone(), &place, value).to_string()).await;
             }
         }
+
         let secret = self.secret;
         for body in [
             format!("{{\"{secret}\": 1, \"{secret}\": 2}}"),
@@ -163,7 +169,7 @@ async fn send_everywhere(secret: &'static str) {
     let document: Value = serde_json::from_str(&api::openapi_text().unwrap()).unwrap();
     let probe = Probe::new(secret).await;
     for row in rows() {
-        // Signing out would end the story.
+        // Skip routes that sign out, which would invalidate the token for the remaining requests.
         if row.path.starts_with("/api/v1/") && !ends(&row) {
             probe.route(&row, &document).await;
         }
@@ -202,6 +208,7 @@ async fn no_error_and_no_log_line_repeats_a_header() {
         let answer = probe.world.app.send(request).await.expect(status);
         probe.judge(&answer, name.as_str());
     }
+
     let method = Method::from_bytes(secret.as_bytes()).unwrap();
     probe.send(&method, &path, String::new()).await;
     probe.end();

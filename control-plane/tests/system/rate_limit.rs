@@ -16,7 +16,7 @@ fn command_line_waits_for_the_rate_limit() {
     export.arg("export").env_clear().env("HYPERVERGE_TOKEN", &token);
     export.env("HYPERVERGE_URL", format!("http://{}", program.address));
     refusal(|_| owner.with_token(&token).get("/monitors"));
-    // It reads five lists.
+    // `export` fetches five lists, so it has to wait for the rate limit.
     let output = export.output().unwrap();
     assert!(output.status.success(), "{output:?}");
     assert!(!program.get("/metrics").1.contains("limited_total{limit=\"token\"} 1\n"));

@@ -1,4 +1,4 @@
-//! `rotate-wrapping-key`: stored credentials stay readable, whenever it is killed.
+//! Tests that stored credentials remain readable after `rotate-wrapping-key`, even if it is killed.
 
 use crate::support::program::Place;
 use hyperverge_control_base::clock;
@@ -53,6 +53,7 @@ impl Installation {
             remind_every: None,
             time_zone: None,
         };
+
         let store = Store::open(settings.database.url.expose()).await.unwrap();
         let mut tx = store.begin().await.unwrap();
         channels::insert(&mut tx, &row).await.unwrap();
@@ -72,12 +73,14 @@ impl Installation {
         self.place.run(&args.each_ref().map(String::as_str), environment, "")
     }
 
-    /// Opens the keys as a start does, and the credential with them.
+    /// Loads the keys in the same way as startup, and asserts that they decrypt the stored
+    /// credential.
     async fn starts_and_reads_the_credential(&self) -> Keys {
         let store = Store::open(self.settings.database.url.expose()).await.unwrap();
         let keys = keys::open(&self.settings, true, Absent::Refuse).unwrap();
         let keys = known_keys::after_rotation(&store, &self.settings, keys).await.unwrap();
         known_keys::require_known(&store, &keys).await.unwrap();
+
         let mut tx = store.read().await.unwrap();
         let channel = channels::get(&mut tx, self.organisation, self.channel).await.unwrap();
         drop(tx);
@@ -108,11 +111,15 @@ async fn a_rotation_that_is_cut_off_is_finished_or_forgotten_at_the_next_start()
     let (present, next) = (dir.join("wrapping.key"), dir.join("wrapping.key.next"));
     let (old, saved) = (fs::read(&present).unwrap(), dir.join("saved"));
     fs::copy(&present, &saved).unwrap();
-    // Before the commit: the new key is written and nothing is sealed with it.
+
+    // Simulate a crash before the commit: the new key has been written, but nothing is encrypted
+    // with it.
     fs::write(&next, "07".repeat(32)).unwrap();
     installation.starts_and_reads_the_credential().await;
     assert_eq!(fs::read(&present).unwrap(), old);
-    // After the commit: everything is sealed with the new key, which has no place yet.
+
+    // Simulate a crash after the commit: everything is encrypted with the new key, but the key
+    // hasn't been installed.
     assert_eq!(installation.run(&[]).code, Some(0));
     let new = fs::read(&present).unwrap();
     fs::rename(&present, &next).unwrap();
@@ -130,7 +137,7 @@ async fn a_killed_rotation_leaves_an_installation_that_starts() {
     let args = installation.rotate();
     for pauses in [0, 1, 10, 100, 1_000] {
         let args = args.each_ref().map(String::as_str);
-        // What the last round left would end this one at once.
+        // Remove the previous iteration's key file, which would trigger the kill immediately.
         fs::remove_file(&next).ok();
         let mut child = installation.place.start(&args, &[]);
         while !next.exists() && child.try_wait().unwrap().is_none() {
@@ -199,6 +206,7 @@ async fn new_wrapping_key_keeps_jobs_and_subscribers() {
         address: "https://example.com/hook".into(),
         created_at: Timestamp::from_millis(1),
     };
+
     let keys = installation.starts_and_reads_the_credential().await;
     let store = Store::open(url).await.unwrap();
     let mut tx = store.begin().await.unwrap();

@@ -23,7 +23,8 @@ fn acceptor(made: &CertifiedKey<KeyPair>) -> TlsAcceptor {
     TlsAcceptor::from(Arc::new(config))
 }
 
-/// Registers a user and makes a channel of each kind; their paths, and the user's token.
+/// Registers a user and creates a webhook channel and an email channel. Returns the channels' test
+/// endpoints and the user's token.
 fn channels(program: &Program, webhook_port: u16) -> ([String; 2], String) {
     let user = json!({ "email": "ann@example.com", "password": "correct horse battery staple" });
     program.post("/auth/register", "", &user);
@@ -51,6 +52,7 @@ async fn a_private_authority_is_trusted_by_file_and_by_the_hosts_store() {
         write("ours.key", ours.signing_key.serialize_pem());
         write("strangers.pem", strangers.cert.pem());
         write("trusted.pem", strangers.cert.pem());
+
         let mut mail = SmtpServer::start_with(&[
             ("SMTP_CERTIFICATE", &place.at("ours.pem")),
             ("SMTP_KEY", &place.at("ours.key")),
@@ -61,6 +63,7 @@ async fn a_private_authority_is_trusted_by_file_and_by_the_hosts_store() {
         command.env("SSL_CERT_FILE", place.at("strangers.pem"));
         command.env(variable, place.at("trusted.pem"));
         let mut program = Program::start(command);
+
         let (tests, token) = channels(&program, receiver.port);
         for test in &tests {
             let refused: Value = program.post(test, &token, &json!({}));

@@ -9,9 +9,10 @@ use std::path::{Path, PathBuf};
 use std::time::{SystemTime, UNIX_EPOCH};
 use url::Url;
 
-/// The URL of a PostgreSQL superuser. `scripts/test-environment` sets it.
+/// Environment variable containing a PostgreSQL superuser URL, set by `scripts/test-environment`.
 const POSTGRES_URL: &str = "HYPERVERGE_TEST_POSTGRES_URL";
-/// Set by `make test-system` when it repeats the tests of `make test` on PostgreSQL.
+/// Environment variable that `make test-system` sets when it reruns the `make test` suite on
+/// PostgreSQL.
 const SKIP_SQLITE: &str = "HYPERVERGE_TEST_SKIP_SQLITE";
 
 /// Runs `test` on a new SQLite database, and again on PostgreSQL if a server is configured.
@@ -41,7 +42,7 @@ pub async fn on_postgres<F: Future>(test: impl FnOnce(Store) -> F) -> F::Output 
     let output = test(store.clone()).await;
     store.close().await;
 
-    // Hundreds of leftover databases would add up to gigabytes.
+    // Drop the database, because hundreds of leftovers would add up to gigabytes.
     execute_as_admin(format!("DROP DATABASE {name} WITH (FORCE)")).await;
     output
 }

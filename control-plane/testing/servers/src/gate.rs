@@ -1,4 +1,4 @@
-//! A way to PostgreSQL that can be closed, or swallow everything.
+//! A TCP proxy for PostgreSQL that can drop connections or silently stop forwarding traffic.
 
 use std::net::SocketAddr;
 use std::sync::Mutex;
@@ -10,12 +10,12 @@ pub struct Gate {
     address: SocketAddr,
     server: SocketAddr,
     listening: Mutex<Option<JoinHandle<()>>>,
-    /// Connections older than this count carry nothing any more.
+    /// Incremented to stop forwarding on all existing connections.
     frozen: watch::Sender<u64>,
 }
 
 impl Gate {
-    /// A gate before the server of `url`, and the URL that leads through it.
+    /// Starts a proxy for the server in `url`, and returns it with a URL that connects through it.
     pub async fn before(url: &str) -> (Self, String) {
         let mut url = url::Url::parse(url).unwrap();
         let server = url.socket_addrs(|| None).unwrap()[0];
@@ -32,19 +32,19 @@ impl Gate {
         self.address
     }
 
-    /// Ends every connection and refuses new ones.
+    /// Closes all connections and refuses new ones.
     pub async fn close(&self) {
         let listening = self.listening.lock().unwrap().take().unwrap();
         listening.abort();
         listening.await.ok();
     }
 
-    /// Takes connections again.
+    /// Resumes accepting connections.
     pub async fn open(&self) {
         self.listen(TcpListener::bind(self.address).await.unwrap());
     }
 
-    /// From here on the connections that exist carry nothing, and stay open.
+    /// Stops forwarding traffic on existing connections, without closing them.
     pub fn freeze(&self) {
         self.frozen.send_modify(|count| *count += 1);
     }

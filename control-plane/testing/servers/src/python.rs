@@ -1,4 +1,4 @@
-//! Other people's receivers, in Python.
+//! Third-party Python implementations of webhook verification and SMTP, for interoperability tests.
 
 use serde_json::{Value, json};
 use std::process::Stdio;
@@ -13,7 +13,8 @@ asked = json.load(sys.stdin)
 print(json.dumps(Webhook(asked['secret']).verify(asked['body'], asked['headers'])))
 ";
 
-/// `v1a`, which the published library does not know, by the specification.
+/// Verifies `v1a` signatures according to the specification, since the published library doesn't
+/// support them.
 const VERIFY_ASYMMETRIC: &str = "
 import base64, json, sys
 from cryptography.hazmat.primitives.asymmetric.ed25519 import Ed25519PublicKey
@@ -36,12 +37,13 @@ fn python(script: &str) -> Command {
     command
 }
 
-/// Verifies a webhook with the published library; its body, or why not.
+/// Verifies a webhook with the `standardwebhooks` library, and returns the parsed body or the
+/// error.
 pub async fn verify(secret: &str, headers: &Value, body: &str) -> Result<Value, String> {
     verify_by(VERIFY, secret, headers, body).await
 }
 
-/// Verifies its newest `v1a` signature.
+/// Verifies a webhook's latest `v1a` signature.
 pub async fn verify_asymmetric(
     public_key: &str,
     headers: &Value,
@@ -61,6 +63,7 @@ async fn verify_by(
     let mut stdin = child.stdin.take().unwrap();
     stdin.write_all(asked.as_bytes()).await.unwrap();
     drop(stdin);
+
     let output = child.wait_with_output().await.unwrap();
     if output.status.success() {
         Ok(serde_json::from_slice(&output.stdout).unwrap())
@@ -69,23 +72,26 @@ async fn verify_by(
     }
 }
 
-/// A running aiosmtpd. It refuses mail to `nobody` for good, and mail to `later` for now. After a mail to
-/// `hangup` it hangs up. It accepts a mail to `slow` only after [`SmtpServer::go_on`].
+/// A running aiosmtpd server, with special behaviour for these recipients:
+///
+/// - `nobody` is rejected permanently, and `later` temporarily.
+/// - `hangup` closes the connection after the message.
+/// - `slow` is only accepted after [`SmtpServer::accept_slow_email`] is called.
 pub struct SmtpServer {
     pub port: u16,
     lines: Lines<BufReader<ChildStdout>>,
     child: Child,
 }
 
-/// A mail as it arrived.
+/// An email received by the SMTP server.
 #[derive(Debug)]
 pub struct Mail {
     pub to: String,
-    /// Header names in lower case.
+    /// The headers, keyed by lowercase name.
     pub headers: Value,
     pub text: String,
     pub html: String,
-    /// The text of each.
+    /// The text content of each attachment.
     pub attachments: Value,
 }
 
@@ -94,7 +100,8 @@ impl SmtpServer {
         Self::start_with(&[]).await
     }
 
-    /// With what the head of the script tells of.
+    /// Starts the server with extra environment variables, which are documented at the top of
+    /// `smtp_server.py`.
     pub async fn start_with(environment: &[(&str, &str)]) -> Self {
         let mut command = python(SMTP_SERVER);
         let mut child = command.envs(environment.iter().copied()).spawn().unwrap();
@@ -103,12 +110,12 @@ impl SmtpServer {
         Self { port, lines, child }
     }
 
-    /// Lets it accept a mail for `slow`.
+    /// Lets the server accept one email addressed to `slow`.
     pub async fn go_on(&mut self) {
         self.child.stdin.as_mut().unwrap().write_all(b"\n").await.unwrap();
     }
 
-    /// The next mail that arrived.
+    /// Waits for the next email.
     pub async fn next(&mut self) -> Mail {
         let line = self.lines.next_line().await.unwrap().expect("a mail");
         let mail: Value = serde_json::from_str(&line).unwrap();
@@ -123,7 +130,8 @@ impl SmtpServer {
     }
 }
 
-/// Reads what is left, to see that nothing more came.
+/// Stops the server and returns its unread output, so that a test can assert that no more email
+/// arrived.
 pub async fn rest(mut server: SmtpServer) -> String {
     server.child.start_kill().unwrap();
     let mut left = String::new();

@@ -1,6 +1,7 @@
-//! An HTTP server on a free port that answers as its script says, then 204.
+//! A mock HTTP server on an ephemeral port, which sends a scripted sequence of responses and then
+//! HTTP 204.
 //!
-//! Written on the bare socket, since half of what it must do no HTTP server does.
+//! It uses raw sockets, because it has to misbehave in ways that HTTP libraries don't allow.
 
 use serde_json::{Value, json};
 use std::collections::VecDeque;
@@ -10,18 +11,18 @@ use tokio::net::{TcpListener, TcpStream};
 use tokio_rustls::TlsAcceptor;
 use tokio_util::sync::{CancellationToken, DropGuard};
 
-/// What it does with one request.
+/// The mock server's behaviour for one request.
 #[derive(Debug, Clone)]
 pub enum Answer {
-    /// A status with headers, each ended by CRLF.
+    /// Responds with a status code and CRLF-terminated headers.
     Status(u16, String),
-    /// A status and a body.
+    /// Responds with a status code and a body.
     Text(u16, &'static str),
-    /// Reads the request and says nothing.
+    /// Reads the request and never responds.
     Hang,
-    /// Reads the request and hangs up.
+    /// Reads the request and closes the connection.
     HangUp,
-    /// A status and a body without end.
+    /// Responds with a status code and an infinite body.
     Endless(u16),
 }
 
@@ -31,11 +32,11 @@ impl Answer {
     }
 }
 
-/// A request as it arrived.
+/// A request recorded by the mock server.
 #[derive(Debug, Clone)]
 pub struct Received {
     pub line: String,
-    /// Names in lower case.
+    /// The headers, keyed by lowercase name.
     pub headers: Value,
     pub body: String,
 }
@@ -90,12 +91,12 @@ impl Receiver {
         self.state.received.lock().unwrap().clone()
     }
 
-    /// How many arrived that are as asked.
+    /// Counts the received requests that match `predicate`.
     pub fn count(&self, wanted: impl Fn(&Received) -> bool) -> usize {
         self.state.received.lock().unwrap().iter().filter(|request| wanted(request)).count()
     }
 
-    /// The types of what arrived, in order: `incident.opened`.
+    /// Returns the event type of each received webhook, such as `incident.opened`, in order.
     pub fn types(&self) -> Vec<String> {
         self.received().iter().map(|r| r.json()["type"].as_str().unwrap().to_owned()).collect()
     }
@@ -108,7 +109,8 @@ async fn accept(listener: TcpListener, tls: Option<TlsAcceptor>, state: Arc<Stat
         tokio::spawn(async move {
             match tls {
                 None => serve(tcp, &state).await,
-                // A client that does not trust us ends the handshake.
+                // Ignore handshake failures, which occur when the client doesn't trust the
+                // certificate.
                 Some(tls) => match tls.accept(tcp).await {
                     Ok(stream) => serve(stream, &state).await,
                     Err(_) => return,
@@ -156,6 +158,7 @@ async fn read(stream: &mut (impl AsyncRead + Unpin)) -> Option<Received> {
             return None;
         }
     };
+
     let head = String::from_utf8(bytes[..head_end].to_vec()).unwrap();
     let mut lines = head.split("\r\n");
     let line = lines.next()?.to_owned();
@@ -163,6 +166,7 @@ async fn read(stream: &mut (impl AsyncRead + Unpin)) -> Option<Received> {
     for (name, value) in lines.filter_map(|line| line.split_once(": ")) {
         headers[name.to_ascii_lowercase()] = value.into();
     }
+
     let length: usize = headers["content-length"].as_str().unwrap_or("0").parse().unwrap();
     let mut body = bytes.split_off(head_end + 4);
     while body.len() < length {
@@ -173,7 +177,7 @@ async fn read(stream: &mut (impl AsyncRead + Unpin)) -> Option<Received> {
     Some(Received { line, headers, body: String::from_utf8(body).unwrap() })
 }
 
-/// A peer that takes connections and never says a word.
+/// Starts a server that accepts connections but never sends any data.
 pub async fn silent_peer() -> (u16, TcpListenerHandle) {
     let listener = TcpListener::bind("127.0.0.1:0").await.unwrap();
     let port = listener.local_addr().unwrap().port();
@@ -189,7 +193,7 @@ pub async fn silent_peer() -> (u16, TcpListenerHandle) {
     (port, TcpListenerHandle { held, _stop: stop.drop_guard() })
 }
 
-/// Holds what [`silent_peer`] accepted.
+/// Keeps the connections accepted by [`spawn_silent_server`] open.
 pub struct TcpListenerHandle {
     held: Arc<Mutex<Vec<TcpStream>>>,
     _stop: DropGuard,

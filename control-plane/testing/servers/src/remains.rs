@@ -1,23 +1,24 @@
-//! A SQLite file as version 0.1.0 left it: texts that were deleted are still in its unused bytes.
+//! Builds a SQLite file like those written by version 0.1.0, in which deleted secrets survive in
+//! unused space.
 
 use sqlx::sqlite::{SqliteAutoVacuum, SqliteConnectOptions, SqliteJournalMode, SqliteSynchronous};
 use sqlx::{AssertSqlSafe, Connection, Row, SqliteConnection};
 use std::collections::{BTreeMap, BTreeSet};
 use std::path::{Path, PathBuf};
 
-/// A part of every text that must not be found.
+/// A substring of every secret that must be erased from the file.
 const SECRET: &str = "hunter2-";
 const ROUNDS: i64 = 120;
 
 pub struct Remains {
     pub file: PathBuf,
-    /// Open, since closing the last connection would remove the log.
+    /// Kept open, because closing the last connection would remove the write-ahead log.
     pub connection: SqliteConnection,
 }
 
 impl Remains {
-    /// Writes, changes and deletes secrets, small and large, among other rows. `dropped` rows of 48 kB
-    /// become free pages.
+    /// Creates a database by inserting, updating and deleting secrets of various sizes among
+    /// unrelated rows. Also drops a table of `dropped_rows` 48 kB rows to produce free pages.
     pub async fn plant(
         file: PathBuf,
         page_size: u32,
@@ -40,8 +41,9 @@ impl Remains {
                 CREATE TABLE others (key BLOB PRIMARY KEY, value TEXT)",
             )
             .await;
+
         for round in 0..ROUNDS {
-            // From a few bytes to several overflow pages.
+            // Vary the size from a few bytes to several overflow pages.
             let repeated = (1 + round * round * 37 % 2_000) * i64::from(page_size.div_ceil(4_096));
             let insert = |id: i64, text: &str, times: i64| {
                 format!(
@@ -69,6 +71,7 @@ impl Remains {
                 remains.run(&format!("BEGIN; {step} COMMIT")).await;
             }
         }
+
         remains.run("UPDATE planted SET text = 'sealed' WHERE text LIKE 'hunter2%'").await;
         let drop = format!(
             "CREATE TABLE dropped AS
@@ -77,6 +80,7 @@ impl Remains {
             DROP TABLE dropped"
         );
         remains.run(&drop).await;
+
         remains.run("PRAGMA wal_checkpoint(TRUNCATE)").await;
         remains.run(&format!("INSERT INTO planted VALUES (-99, '{SECRET}')")).await;
         remains.run("UPDATE planted SET text = 'sealed' WHERE id = -99").await;
@@ -92,7 +96,7 @@ impl Remains {
         sqlx::query_scalar(sql).fetch_one(&mut self.connection).await.unwrap()
     }
 
-    /// Every row that was planted.
+    /// Returns all rows in the test tables, sorted.
     pub async fn rows(&mut self) -> Vec<(Vec<u8>, String)> {
         let sql =
             "SELECT CAST(id AS BLOB), text FROM planted UNION ALL SELECT key, value FROM others";
@@ -102,7 +106,8 @@ impl Remains {
         rows
     }
 
-    /// The kinds of pages that hold a secret in the file, and `log` if the log does.
+    /// Returns the types of the pages that still contain a secret, plus `log` if the write-ahead
+    /// log contains one.
     pub async fn places(&mut self) -> BTreeSet<String> {
         let kinds = sqlx::query("SELECT pageno, pagetype FROM dbstat");
         let kinds = kinds.fetch_all(&mut self.connection).await.unwrap();
@@ -110,6 +115,7 @@ impl Remains {
             kinds.iter().map(|row| (row.get(0), row.get(1))).collect();
         let size = "SELECT page_size FROM pragma_page_size";
         let size: i64 = sqlx::query_scalar(size).fetch_one(&mut self.connection).await.unwrap();
+
         let file = std::fs::read(&self.file).unwrap();
         let pages = file.chunks(size as usize).zip(1i64..).filter(|(page, _)| has_secret(page));
         let mut places: BTreeSet<String> = pages

@@ -1,4 +1,4 @@
-//! `backup` and `restore` as an operator uses them.
+//! End-to-end tests of the `backup` and `restore` commands.
 
 use crate::support::installed::{PASSPHRASE, count};
 use crate::support::program::Place;
@@ -11,7 +11,8 @@ use std::process::Command;
 use std::sync::Arc;
 use std::sync::atomic::{AtomicBool, Ordering::Relaxed};
 
-/// Adds a pair of rows in one transaction, again and again.
+/// Repeatedly inserts two rows per transaction until `stop` is set, and returns the number of
+/// transactions.
 async fn write_all_the_time(url: String, stop: Arc<AtomicBool>) -> i64 {
     let store = Store::open(&url).await.unwrap();
     let mut written = 0;
@@ -39,6 +40,7 @@ async fn a_backup_under_load_is_one_snapshot_and_runs_elsewhere() {
     let (url, notified) = (place.url(), stop.clone());
     let runtime = tokio::runtime::Handle::current();
     let writing = std::thread::spawn(move || runtime.block_on(write_all_the_time(url, notified)));
+
     let file = place.at("daily.backup");
     for _ in 0..3 {
         place.succeeds(&["backup", "--overwrite", &file]);
@@ -55,6 +57,7 @@ async fn a_backup_under_load_is_one_snapshot_and_runs_elsewhere() {
     for key in ["link.pem", "assignment.pem", "session.pem", "wrapping.key", "assignment.pub"] {
         assert_eq!(elsewhere.key(key).trim(), place.key(key).trim(), "{key}");
     }
+
     let pairs = [
         "SELECT COUNT(*) AS n FROM organisations WHERE name = 'load'",
         "SELECT COUNT(*) AS n FROM regions WHERE name = 'load'",
@@ -74,6 +77,7 @@ fn a_backup_says_what_is_wrong_and_leaves_nothing() {
     assert!(short.contains("at least 12 characters"), "{short}");
     let none = place.refuses(&["backup", &file], &[]);
     assert!(none.contains("no passphrase was given; use --passphrase-file"), "{none}");
+
     fs::write(place.path().join("passphrase"), "correct horse battery\n").unwrap();
     let given = ["backup", "--passphrase-file", &place.at("passphrase"), &file];
     assert_eq!(place.run(&given, &[], "").code, Some(0));
@@ -117,7 +121,7 @@ fn a_restore_checks_everything_before_it_touches_anything() {
 
     let whole = fs::read(&file).unwrap();
     let mut damaged = whole.clone();
-    // The pages in the middle hold tables and indexes.
+    // Corrupt the middle of the file, where the table and index pages are.
     damaged[whole.len() / 2..][..4_096].fill(0x5a);
     fs::write(place.path().join("damaged"), damaged).unwrap();
     let said = elsewhere.refuses(&["restore", &place.at("damaged")], &[PASSPHRASE]);
@@ -154,11 +158,13 @@ fn a_restore_spares_what_runs_and_keeps_what_was_there() {
     let said = other.refuses(&["restore", "--replace", &file], &[PASSPHRASE]);
     assert!(said.contains("process ") && said.contains("stop the control plane first"), "{said}");
     drop(running);
+
     let restoring = fs::File::open(other.path()).unwrap();
     restoring.try_lock().unwrap();
     let said = other.refuses(&["restore", "--replace", &file], &[PASSPHRASE]);
     assert!(said.contains("another restore is running in "), "{said}");
     drop(restoring);
+
     let said = other.refuses(&["restore", &file], &[PASSPHRASE]);
     assert!(said.contains("cp.db exists; add --replace to keep it aside"), "{said}");
 

@@ -1,4 +1,4 @@
-//! Commands that do one thing and end.
+//! Tests for the one-shot subcommands.
 
 use crate::support::program::Place;
 use rustix::process::Signal;
@@ -51,6 +51,7 @@ fn check_config_and_serve_refuse_the_same_and_list_it_all() {
     "#;
     std::fs::write(&file, text).unwrap();
     let file = file.display().to_string();
+
     for command in ["check-config", "serve"] {
         let refused = place.run(&[command, "--config", &file], &[], "");
         assert_eq!(refused.code, Some(1), "{refused:?}");
@@ -93,9 +94,11 @@ fn an_organisation_is_made_with_a_given_password_and_an_address_only_once() {
     assert_eq!(made.code, Some(0), "{made:?}");
     assert!(made.stdout.starts_with("organisation "), "{made:?}");
     assert!(!made.stdout.contains("password"), "a password that was given is not shown: {made:?}");
+
     let again = place.run(&create, &[], "a good long password\n");
     assert_eq!(again.code, Some(1));
     assert!(again.stderr.contains("owner-email is taken"), "{again:?}");
+
     let create = ["organisation", "create", "--name", "x", "--owner-email", "b@example.com"];
     let short = place.run(&create, &[], "short\n");
     assert!(short.stderr.contains("password must be at least 8 characters"), "{short:?}");

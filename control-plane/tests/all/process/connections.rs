@@ -1,11 +1,11 @@
-//! Connections that do nothing do not keep others out.
+//! Tests that idle connections can't lock out other clients.
 
 use crate::support::program::{Place, Program, limited};
 use rustix::process::Signal;
 use std::io::Write;
 use std::net::TcpStream;
 
-/// With this many files, the server takes half as many connections.
+/// File descriptor limit for the server, which then accepts half as many connections.
 const FILES: usize = 256;
 
 #[test]
@@ -17,14 +17,16 @@ fn silent_connections_make_room_for_new_ones() {
     let silent: Vec<TcpStream> = (0..2 * FILES)
         .map(|number| {
             let mut stream = TcpStream::connect(program.address).unwrap();
-            // One that had to make room already takes no more.
+            // Ignore write errors, because the connection may already have been evicted.
             stream.write_all(beginnings[number % beginnings.len()]).ok();
             stream
         })
         .collect();
+
     for path in ["/live", "/ready", "/metrics"] {
         assert_eq!(program.get(path).0, 200, "{path}");
     }
+
     program.signal(Signal::TERM);
     let (code, log) = program.end();
     assert_eq!(code, Some(0), "{log}");

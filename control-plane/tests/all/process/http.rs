@@ -1,4 +1,4 @@
-//! The tcp listener as proxies, browsers and scrapers use it.
+//! Tests for HTTP behaviour that proxies, browsers and metrics scrapers rely on.
 
 use crate::support::program::{Place, Program};
 use rustix::process::Signal;
@@ -8,7 +8,7 @@ use std::net::TcpStream;
 const IGNORED: &str = "Forwarded and X-Forwarded-For are ignored: to use them, name your reverse \
     proxy in server.trusted_proxies";
 
-/// Head and body of the answer to a request with these lines.
+/// Sends a raw request line and headers, and returns the response's lowercased head and its body.
 fn ask(program: &Program, lines: &str) -> (String, Vec<u8>) {
     let mut stream = TcpStream::connect(program.address).unwrap();
     write!(stream, "{lines}\r\nhost: test\r\nconnection: close\r\n\r\n").unwrap();
@@ -38,8 +38,10 @@ fn an_answer_without_a_body_has_the_headers_of_the_whole() {
     let (whole, body) = ask(&program, "GET /api/v1/openapi.json HTTP/1.1");
     let length = format!("content-length: {}\r\n", body.len());
     assert!(whole.contains(&length), "{whole}");
+
     let (head, nothing) = ask(&program, "HEAD /api/v1/openapi.json HTTP/1.1");
     assert!(nothing.is_empty() && head.contains(&length), "{head}");
+
     let tag = whole.lines().find_map(|line| line.strip_prefix("etag: ")).unwrap();
     let again = format!("GET /api/v1/openapi.json HTTP/1.1\r\nif-none-match: {tag}");
     let (same, nothing) = ask(&program, &again);

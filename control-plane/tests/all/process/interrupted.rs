@@ -1,4 +1,5 @@
-//! `kill -9` during `backup` and `restore`, at moments that their files tell.
+//! Tests that kill `backup` and `restore` with SIGKILL at specific stages, detected from the files
+//! they create.
 
 use crate::support::installed::{PASSPHRASE, count};
 use crate::support::program::Place;
@@ -6,7 +7,7 @@ use std::fs;
 use std::path::Path;
 use std::process::Child;
 
-/// Kills `child` once `there` holds; false when it ended before.
+/// Kills `child` as soon as `condition` is true. Returns `false` if the process exited first.
 fn kill_when(mut child: Child, there: impl Fn() -> bool) -> bool {
     while !there() {
         if child.try_wait().unwrap().is_some() {
@@ -19,7 +20,7 @@ fn kill_when(mut child: Child, there: impl Fn() -> bool) -> bool {
     true
 }
 
-/// Whether `dir` has an entry that begins with `name`.
+/// Returns `true` if `dir` has an entry whose name starts with `prefix`.
 fn has(dir: &Path, name: &str) -> bool {
     let entries = fs::read_dir(dir).into_iter().flatten().flatten();
     entries.into_iter().any(|entry| entry.file_name().to_string_lossy().starts_with(name))
@@ -29,7 +30,7 @@ fn has(dir: &Path, name: &str) -> bool {
 fn a_killed_backup_is_no_backup_and_the_next_one_works() {
     let place = Place::installed();
     let file = place.at("b");
-    // On a busy machine the backup may be complete before the signal comes.
+    // Retry, because on a busy machine the backup may finish before it is killed.
     loop {
         let child = place.start(&["backup", "--overwrite", &file], &[PASSPHRASE]);
         assert!(kill_when(child, || has(place.path(), "b.incomplete")));
@@ -38,6 +39,7 @@ fn a_killed_backup_is_no_backup_and_the_next_one_works() {
         }
         fs::remove_file(&file).unwrap();
     }
+
     assert!(!Path::new(&file).exists());
     place.succeeds(&["backup", &file]);
     assert!(!has(place.path(), "b.incomplete"));
@@ -51,6 +53,7 @@ async fn a_killed_restore_leaves_one_installation_or_the_other_and_can_be_run_ag
     let create = ["organisation", "create", "--name", "acme", "--owner-email", "a@example.com"];
     assert_eq!(place.run(&create, &[], "a good long password\n").code, Some(0));
     place.succeeds(&["backup", &file]);
+
     let moments: [(&str, &str); 4] = [
         ("", "cp.db.restoring"),
         ("keys", "before-restore-"),

@@ -1,4 +1,5 @@
-//! Logs keep their targets. Standard error that fails or hangs neither ends nor blocks the program.
+//! Tests that log targets are stable, and that a broken or blocked standard error can't crash or
+//! stall the process.
 
 use crate::support::program::{Place, Program};
 use rustix::process::{Pid, Signal, kill_process};
@@ -6,10 +7,10 @@ use std::fs::File;
 use std::io::{Read, Write};
 use std::net::{Ipv4Addr, TcpStream};
 
-/// More log lines than a pipe holds (64 KiB).
+/// Enough requests for their log lines to overflow a 64 KiB pipe buffer.
 const REQUESTS: usize = 1_000;
 
-/// Makes the program log a line for each of many requests.
+/// Sends many requests, each of which produces a log line.
 fn make_it_log(program: &Program) {
     let mut stream = TcpStream::connect(program.address).unwrap();
     let request = b"GET /api/v1/monitors HTTP/1.1\r\nhost: test\r\n\r\n";
@@ -56,7 +57,8 @@ fn a_reader_that_is_gone_does_not_end_it() {
 fn a_full_disk_ends_neither_its_start_nor_its_work() {
     let place = Place::new();
     let full = || File::options().write(true).open("/dev/full").unwrap();
-    // The log cannot tell the port, so this process has an address of its own.
+    // The port can't be read from the log, so use a fixed port on a loopback address unique to this
+    // process.
     let [_, a, b, c] = std::process::id().to_be_bytes();
     let listen = format!("server.listen={}:4987", Ipv4Addr::new(127, a, b, c));
     let mut serve = place.command(&["serve", "--set", &listen]);

@@ -1,7 +1,7 @@
-//! The program itself: command line, start, signals, exit codes.
+//! Tests of the binary's CLI, startup, signal handling and exit codes.
 //!
-//! Each test starts real processes in a directory of its own and ends them. To
-//! add a story: a module here that begins with [`crate::support::program::Program`].
+//! Each test starts and stops real processes in its own directory. To add a scenario, create a
+//! module here that uses [`crate::support::program::Program`].
 
 mod backup;
 mod commands;

@@ -1,6 +1,8 @@
-//! `kill -9` of the notifier: every notification arrives, and only what was under way can arrive twice.
+//! Tests that killing the notifier with SIGKILL loses no notifications, and only duplicates those
+//! in flight.
 //!
-//! `make test` kills it a few times, `make campaign NAME=notifications` as often as `HYPERVERGE_TEST_KILLS` says.
+//! `make test` kills the notifier a few times. `make campaign NAME=notifications` kills it
+//! `HYPERVERGE_TEST_KILLS` times.
 
 use crate::support::program::{Place, Program};
 use hyperverge_control_base::clock;
@@ -74,13 +76,14 @@ async fn insert_channel(store: &Store, place: &Place, url: String) -> (Organisat
         remind_every: None,
         time_zone: None,
     };
+
     let mut tx = store.begin().await.unwrap();
     channels::insert(&mut tx, &channel).await.unwrap();
     tx.commit().await.unwrap();
     (organisation, id)
 }
 
-/// Puts new notifications in the outbox, and lets the leases of whoever was killed end.
+/// Enqueues new notifications, and expires the leases held by killed processes.
 async fn put(
     store: &Store,
     (organisation_id, channel_id): (OrganisationId, ChannelId),
@@ -103,7 +106,7 @@ fn start(place: &Place) -> Program {
     place.serve(&["--roles", "notifier", "--set=egress.allow=127.0.0.0/8", "--set=log.level=info"])
 }
 
-/// How often each notification arrived, by its id.
+/// Counts how often each notification ID was received, skipping the first `offset` requests.
 fn arrived(receiver: &Receiver, from: usize) -> BTreeMap<String, usize> {
     let mut arrived = BTreeMap::new();
     for request in receiver.received().iter().skip(from) {
@@ -112,13 +115,15 @@ fn arrived(receiver: &Receiver, from: usize) -> BTreeMap<String, usize> {
     arrived
 }
 
-/// Kills it as often while `waiting` notifications are to be sent; how many arrived again.
+/// Kills the notifier `kills` times, each with `queue_len` notifications pending, and returns the
+/// number of duplicate deliveries.
 #[expect(clippy::print_stdout, reason = "the campaign's result")]
 async fn repeated_after(kills: usize, waiting: usize) -> usize {
     let (place, receiver) = (Place::new(), Receiver::start([]).await);
     drop(place.serve(&[]));
     let store = Store::open(&place.url()).await.unwrap();
     let channel = insert_channel(&store, &place, receiver.url()).await;
+
     let (mut rng, mut made) = (StdRng::seed_from_u64(1), 0);
     for _ in 0..kills {
         let mut tx = store.read().await.unwrap();
@@ -127,9 +132,11 @@ async fn repeated_after(kills: usize, waiting: usize) -> usize {
         let more = waiting.saturating_sub(pending);
         put(&store, channel, made..made + more).await;
         made += more;
+
         let before = receiver.count(|_| true);
         let program = start(&place);
-        // After some of them, and then at any moment of the next ones or of what is done about the last.
+        // Wait for a random number of deliveries and then a random delay, so that the kill can hit
+        // any stage of sending or recording a notification.
         let some = before + rng.random_range(0..=waiting);
         while receiver.count(|_| true) < some {
             tokio::task::yield_now().await;
@@ -141,6 +148,7 @@ async fn repeated_after(kills: usize, waiting: usize) -> usize {
         let of_this_one = arrived(&receiver, before);
         assert!(of_this_one.values().all(|times| *times == 1), "{of_this_one:?}");
     }
+
     put(&store, channel, 0..0).await;
     let _program = start(&place);
     while arrived(&receiver, 0).len() < made {

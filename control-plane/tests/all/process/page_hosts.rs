@@ -1,4 +1,4 @@
-//! The host name of a status page disturbs no other organisation.
+//! Tests that a status page's custom domain can't interfere with other organisations.
 
 use crate::support::client::{Client, Site};
 use crate::support::program::Program;
@@ -11,7 +11,8 @@ fn page(name: &str, host: &str) -> Value {
     json!({ "name": name, "title": name, "host": host, "published": true })
 }
 
-/// Waits until the process shows a page at `host`, which it learns of when it starts.
+/// Waits until a status page is served at `host`, and returns a client for that host. The process
+/// loads custom domains at startup.
 fn visitor(program: &Program, host: &str) -> Client {
     let visitor = program.client().with("host", host);
     assert!((0..100_000).any(|_| visitor.get("/").status == 200), "no page at {host}");

@@ -1,4 +1,5 @@
-//! SIGHUP: what changes at run time, what waits for a restart, what is refused.
+//! Tests for reloading on SIGHUP, covering live changes, settings that need a restart and invalid
+//! configurations.
 
 use crate::process::tls::{Files, is_ready};
 use crate::support::certificates::self_signed;
@@ -24,6 +25,7 @@ fn serve(place: &Place, text: &str, flags: &[&str]) -> Program {
 fn it_changes_what_can_change_and_names_what_needs_a_restart() {
     let place = Place::new();
     let mut program = serve(&place, "", &[]);
+
     write(
         &place,
         "[log]\nlevel = \"debug\"\n[mail]\nsmtp_url = \"smtp://u:hunter2@127.0.0.1:1\"\n\
@@ -36,6 +38,7 @@ fn it_changes_what_can_change_and_names_what_needs_a_restart() {
     assert_eq!(line["keys"], "keys.jwt_secret");
     assert_eq!(program.get("/api/v1/monitors").0, 401);
     program.wait_for("answered");
+
     program.signal(Signal::TERM);
     let (code, log) = program.end();
     assert_eq!(code, Some(0), "{log}");
@@ -51,6 +54,7 @@ fn a_configuration_with_an_error_changes_nothing() {
     let line = program.wait_for(REFUSED);
     let error = line["error"].as_str().unwrap();
     assert!(error.contains("cp.toml: egress.allow entry \"10.0.0.0/99\" must have"), "{error}");
+
     write(&place, "[limits]\nbody_bytes = 20000\n");
     program.signal(Signal::HUP);
     assert_eq!(program.wait_for(READ_AGAIN)["changed"], "");
@@ -63,10 +67,12 @@ fn it_takes_a_new_certificate_and_keeps_the_old_one_of_a_broken_pair() {
     files.write(&old);
     let [cert, key] = files.flags();
     let mut program = serve(&place, "", &[&cert, &key]);
+
     files.write_certificate(&new);
     program.signal(Signal::HUP);
     program.wait_for(REFUSED);
     assert!(is_ready(&program, old.cert.der()));
+
     files.write(&new);
     program.signal(Signal::HUP);
     program.wait_for("new connections use the renewed certificate");

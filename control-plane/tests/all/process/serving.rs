@@ -1,4 +1,4 @@
-//! `serve`, from its start to its end.
+//! Tests for the startup and shutdown of `serve`.
 
 use crate::support::program::Place;
 use rustix::process::Signal;
@@ -43,12 +43,14 @@ fn a_replica_with_other_keys_does_not_start() {
     let refused = place.run(&["serve", "--set", &format!("keys.dir={other}")], &[], "");
     assert_eq!(refused.code, Some(1), "{refused:?}");
     assert!(refused.stderr.contains("link.pem: is missing"), "{refused:?}");
+
     let seed = [("HYPERVERGE_KEYS__LINK", "07".repeat(32))];
     let environment = seed.each_ref().map(|(name, text)| (*name, text.as_str()));
     let refused = place.run(&["serve"], &environment, "");
     assert_eq!(refused.code, Some(1), "{refused:?}");
     assert!(refused.stderr.contains("the link key is not this installation's"), "{refused:?}");
     assert!(refused.stderr.contains("[keys] dir"), "{refused:?}");
+
     let second = place.serve(&["--roles", "scheduler,notifier"]);
     assert_eq!(second.get("/ready").0, 200);
     assert_eq!(second.get("/api/v1/openapi.json").0, 404, "only the role api has an API");

@@ -1,4 +1,4 @@
-//! Signing in through a proxy: the settings, a reload and a restart.
+//! Tests for signing in through a reverse proxy, including across reloads and restarts.
 
 use crate::support::program::{Place, Program};
 use rustix::process::Signal;
@@ -8,7 +8,7 @@ use std::net::TcpStream;
 const PASSWORD: &str = "correct horse battery";
 const ANN: &str = "192.0.2.1";
 
-/// Posts credentials as a proxy would for `client`; the status.
+/// Posts credentials as if forwarded by a proxy for `client`, and returns the status code.
 fn post(program: &Program, path: &str, client: &str, email: &str, password: &str) -> u16 {
     let body = format!(r#"{{"email":"{email}","password":"{password}"}}"#);
     let mut stream = TcpStream::connect(program.address).unwrap();
@@ -24,7 +24,7 @@ fn post(program: &Program, path: &str, client: &str, email: &str, password: &str
     answer.split(' ').nth(1).unwrap().parse().unwrap()
 }
 
-/// Whether somebody at each of many addresses may still guess at one account.
+/// Tries wrong passwords from many IP addresses, and returns `true` if any attempt is rate limited.
 fn is_refused_to_guess(program: &Program, email: impl Fn(u32) -> String) -> bool {
     (0..200).any(|n| {
         let client = format!("203.0.113.{n}");
@@ -62,6 +62,7 @@ fn a_reload_changes_which_proxies_are_trusted() {
     let mut program = place.serve(&["--config", &file]);
     let anybody = |n| format!("user{n}@example.com");
     assert!(is_refused_to_guess(&program, anybody), "all share the proxy's address");
+
     std::fs::write(&file, "[server]\ntrusted_proxies = [\"127.0.0.1\"]\n").unwrap();
     program.signal(Signal::HUP);
     let line = program.wait_for("the configuration was read again");
@@ -74,12 +75,15 @@ fn command_on_the_host_recovers_an_owner_while_the_program_runs() {
     let place = Place::new();
     let program = serve(&place);
     assert_eq!(post(&program, "/auth/register", ANN, "ann@example.com", PASSWORD), 201);
-    // A socket that does not listen, so that no other program has its port.
+
+    // Bind without listening, so that connections are refused and no other process can take the
+    // port.
     let closed = tokio::net::TcpSocket::new_v4().unwrap();
     closed.bind(([127, 0, 0, 1], 0).into()).unwrap();
     let smtp_url = format!("smtp://{}", closed.local_addr().unwrap());
     let issuer = smtp_url.replace("smtp", "http");
     let mut environment = vec![("HYPERVERGE_MAIL__SMTP_URL", smtp_url.as_str())];
+
     let recover = ["people", "recover", "Ann@example.com"];
     let recovered = place.run(&recover, &environment, "a new pass phrase\n");
     assert!(recovered.stdout.contains("warning: the mail"), "{recovered:?}");

@@ -1,4 +1,4 @@
-//! TLS of the server: which certificate it shows, and `healthcheck` over it.
+//! Tests for the server's TLS certificate and for `healthcheck` over TLS.
 
 use crate::support::certificates::self_signed;
 use crate::support::program::{Place, Program};
@@ -9,7 +9,7 @@ use std::net::TcpStream;
 use std::path::PathBuf;
 use std::sync::Arc;
 
-/// A certificate and its key, where the program reads them.
+/// Paths of the certificate and key files that the server reads.
 pub(crate) struct Files {
     cert: PathBuf,
     key: PathBuf,
@@ -37,7 +37,7 @@ impl Files {
     }
 }
 
-/// GETs `/ready` from a server that shows `certificate`, and from no other.
+/// Returns `true` if `/ready` succeeds for a client that trusts only `certificate`.
 pub(crate) fn is_ready(program: &Program, certificate: &CertificateDer<'static>) -> bool {
     let mut roots = rustls::RootCertStore::empty();
     roots.add(certificate.clone()).unwrap();
@@ -47,6 +47,7 @@ pub(crate) fn is_ready(program: &Program, certificate: &CertificateDer<'static>)
         .unwrap()
         .with_root_certificates(roots)
         .with_no_client_auth();
+
     let name = "localhost".try_into().unwrap();
     let mut session = rustls::ClientConnection::new(Arc::new(config), name).unwrap();
     let mut tcp = TcpStream::connect(program.address).unwrap();
@@ -92,6 +93,7 @@ fn healthcheck_takes_an_expired_certificate_of_another_name() {
     let signing_key = KeyPair::generate().unwrap();
     let cert = params.self_signed(&signing_key).unwrap();
     files.write(&CertifiedKey { cert, signing_key });
+
     let [cert, key] = files.flags();
     let program = place.serve(&[&cert, &key]);
     let listen = format!("--set=server.listen={}", program.address);

@@ -1,4 +1,4 @@
-//! `kill -9` while remains of deleted rows are removed from the database file.
+//! Tests that erasing deleted data from the database file resumes after SIGKILL.
 
 use crate::support::program::{Place, Program};
 use hyperverge_test_servers::remains::Remains;
@@ -6,10 +6,11 @@ use rustix::process::Signal;
 use sqlx::sqlite::SqliteAutoVacuum;
 use std::time::Duration;
 
-/// Ends a wait that hangs. A busy machine needs over a minute.
+/// Guards against hangs. This is generous because a busy machine needs over a minute.
 const PATIENCE: Duration = Duration::from_secs(240);
 
-/// How far the work is; `None` once it is done. Before the first start the table is missing.
+/// Returns the progress of the erasure, or `None` once it has finished. Returns 0 before the first
+/// startup creates the table.
 async fn position(remains: &mut Remains) -> Option<i64> {
     let sql = "SELECT position FROM upkeep WHERE name = 'overwrite_unused'";
     sqlx::query_scalar(sql).fetch_optional(&mut remains.connection).await.unwrap_or(Some(0))

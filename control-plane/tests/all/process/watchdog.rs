@@ -1,4 +1,4 @@
-//! The outgoing heartbeat of a real process.
+//! Tests for the watchdog heartbeat sent by a running control plane.
 
 use crate::support::program::{Place, Program};
 use hyperverge_test_servers::receiver::Receiver;
@@ -26,7 +26,8 @@ async fn it_is_called_while_the_way_to_a_notification_works() {
 async fn it_is_not_called_when_nobody_evaluates_monitors() {
     let watchdog = Receiver::start([]).await;
     let place = Place::new();
-    // Such a process needs the keys of a whole one, and a database whose scheduler never was.
+    // Generate keys by running all roles once, then delete the database so that it has no record of
+    // a scheduler.
     drop(place.serve(&[]));
     for file in ["cp.db", "cp.db-wal", "cp.db-shm"] {
         std::fs::remove_file(place.path().join(file)).ok();

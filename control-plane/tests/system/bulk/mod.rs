@@ -1,5 +1,5 @@
-//! Bulk requests to a process that has 512 MiB: each gets an answer or a refusal, and the process
-//! stays ready. `make campaign NAME=bulk` runs these tests with the largest bodies.
+//! Tests that a process limited to 512 MiB serves or rejects every bulk request and stays ready.
+//! `make campaign NAME=bulk` runs these tests with maximum-size bodies.
 
 mod shapes;
 
@@ -15,24 +15,25 @@ use std::thread::scope;
 use std::time::Duration;
 
 const APPLY: &str = "/api/v1/apply";
-/// How often a load balancer asks `/ready`.
+/// How often the simulated load balancer polls `/ready`.
 const PROBE_INTERVAL: Duration = Duration::from_millis(200);
 
 fn is_full_size() -> bool {
     std::env::var_os("HYPERVERGE_TEST_FULL_SIZE").is_some()
 }
 
-/// `small` in `make test-system`, and `full` in the campaign.
+/// Returns `full` in the full-size campaign, and `small` in `make test-system`.
 fn size(small: usize, full: usize) -> usize {
     if is_full_size() { full } else { small }
 }
 
-/// The limit counts all memory that the process has asked for, also what it has not used yet.
+/// Starts a server limited to 512 MiB. The limit covers all allocated memory, including pages that
+/// haven't been touched.
 fn serve(site: &Site) -> Program {
     Program::start(limited(&site.command(&[]), "-d 524288"))
 }
 
-/// Does the work, and requires that `/ready` answers 200 meanwhile and afterwards.
+/// Runs `work`, and asserts that `/ready` returns HTTP 200 throughout and afterwards.
 #[expect(clippy::print_stdout, reason = "the campaign shows these figures")]
 fn while_ready<T>(program: &Program, name: &str, work: impl FnOnce() -> T) -> T {
     let (working, ended) = channel::<()>();
@@ -46,6 +47,7 @@ fn while_ready<T>(program: &Program, name: &str, work: impl FnOnce() -> T) -> T 
         let _working = working;
         work()
     });
+
     assert_eq!(program.get("/ready").0, 200, "after {name}");
     println!("{name}: {:.1?}, peak {} MiB", began.elapsed(), program.peak_memory_kib() / 1024);
     done
@@ -59,7 +61,8 @@ fn at_once(clients: &[Client], send: impl Fn(&Client) -> Answer + Sync) -> Vec<A
     })
 }
 
-/// Sends each shape from several clients of each organisation at once.
+/// Sends each payload concurrently from several clients per organisation, and asserts that the
+/// server stays ready.
 fn survives(shapes: Vec<Shape>, copies: usize, monitors: usize) {
     let site = Site::new();
     let program = serve(&site);
@@ -70,10 +73,11 @@ fn survives(shapes: Vec<Shape>, copies: usize, monitors: usize) {
         let monitor = |n| json!({ "kind": "Monitor", "name": format!("old-{n}"), "target": "https://shop.example", "labels": { "a": "b" } });
         let resources: Vec<_> = (0..monitors).map(monitor).collect();
         owner.post(APPLY, &json!({ "source": "old", "resources": resources })).json();
-        // An access token would expire during the campaign.
+        // Use an API token, because an access token would expire during a full-size run.
         let token = owner.post("/api/v1/api-tokens", &json!({ "name": "bulk", "role": "editor" }));
         clients.extend(vec![owner.with_token(token.json()["token"].as_str().unwrap()); copies]);
     }
+
     for Shape { name, method, path, encoding, body, statuses } in shapes {
         let send =
             |client: &Client| client.with("content-encoding", encoding).send(method, path, &body);
@@ -81,7 +85,7 @@ fn survives(shapes: Vec<Shape>, copies: usize, monitors: usize) {
         answers.retain(|answer| answer.status != 429);
         assert!(!answers.is_empty(), "{name}: none was admitted");
         for Answer { status, body, .. } in answers {
-            // At full size, a build for debugging may need longer than a request has.
+            // A debug build may exceed the request timeout with full-size bodies.
             let is_late = is_full_size() && status == 503;
             assert!(is_late || statuses.contains(&status), "{name}: {status} {body:.300}");
             let errors = body.matches("\"rule\":").count();
@@ -105,7 +109,7 @@ fn long_valid_apply_leaves_the_process_ready() {
     let site = Site::new();
     let program = serve(&site);
     let owner = site.organisation(&program, "first");
-    // A build for debugging applies no more than this in the time of a request.
+    // This is the largest body that a debug build can apply within the request timeout.
     let body = shapes::valid_monitors(size(1 << 20, 6 << 20));
     let answer =
         while_ready(&program, "valid monitors", || owner.send("POST", APPLY, body.as_bytes()));
@@ -134,6 +138,7 @@ fn apply_refuses_too_many_resources_and_caps_its_errors() {
     ] {
         assert!(refused.status == 422 && refused.body.contains(rule), "{refused:?}");
     }
+
     let came = apply([many("Monitor", 10_000), many("Route", 200)].concat()).json();
     let items = came["items"].as_array().unwrap();
     let errors: usize = items.iter().map(|item| item["errors"].as_array().unwrap().len()).sum();
@@ -154,6 +159,7 @@ fn unfinished_uploads_without_a_token_leave_memory_for_organisations() {
         stream.write_all(start.as_bytes()).unwrap();
         stream
     };
+
     let uploads: Vec<_> = while_ready(&program, "uploads", || (0..600).map(upload).collect());
     let body = shapes::valid_monitors(200_000);
     assert_eq!(owner.send("POST", APPLY, body.as_bytes()).status, 200);

@@ -1,14 +1,14 @@
-//! Bodies that need much memory for their size.
+//! Request bodies that need a disproportionate amount of memory to process.
 
 use flate2::Compression;
 use flate2::write::GzEncoder;
 use serde_json::json;
 use std::io::Write;
 
-/// Just below the values that one document may have.
+/// Just under the maximum number of values allowed in one document.
 const VALUES: usize = 19_900;
 
-/// A request, and the statuses that it may get if it is admitted.
+/// A request, and the status codes that are acceptable if it isn't rate limited.
 pub(super) struct Shape {
     pub(super) name: String,
     pub(super) method: &'static str,
@@ -22,17 +22,18 @@ fn joined(count: usize, item: impl Fn(usize) -> String) -> String {
     (0..count).map(item).collect::<Vec<_>>().join(",")
 }
 
-/// As many items as fit into `bytes`, and at most `most`.
+/// Joins as many items as fit in `bytes`, up to `max_items`.
 fn filled(bytes: usize, most: usize, item: impl Fn(usize) -> String) -> String {
     joined((bytes / (item(99_999).len() + 1)).clamp(1, most), item)
 }
 
-/// Objects that are 100 levels deep.
+/// Returns `count` comma-separated JSON objects, each nested 100 levels deep.
 fn deep(count: usize) -> String {
     joined(count, |_| format!("{}0{}", "{\"\":".repeat(99), "}".repeat(99)))
 }
 
-/// Fields of a monitor that fit into `bytes`, and have few enough values to be parsed.
+/// Returns memory-intensive monitor fields that fit in `bytes` and stay within the parser's value
+/// limit.
 fn heavy_fields(bytes: usize) -> Vec<(&'static str, String)> {
     let text = json!(format!("[{}]", deep(bytes / 720)));
     vec![
@@ -53,7 +54,7 @@ fn monitor(number: usize, fields: &str) -> String {
     format!(r#"{{"kind":"Monitor","name":"m{number}","target":"https://shop.example",{fields}}}"#)
 }
 
-/// Bodies of `POST /apply`, of about `bytes` each.
+/// Returns payloads for `POST /apply`, each about `bytes` long.
 pub(super) fn apply(bytes: usize) -> Vec<Shape> {
     let (bytes, any) = (bytes - 200, usize::MAX);
     let request =
@@ -71,17 +72,20 @@ pub(super) fn apply(bytes: usize) -> Vec<Shape> {
         ("long names", request(filled(bytes, any, long)), &[200]),
         ("chain with errors", request(filled(bytes, 10_000, chain)), &[200]),
     ];
+
     let labels = joined(32, |n| format!("\"label-{n}\":\"{}\"", "v".repeat(20)));
     let headers = joined(60, |n| format!("\"X-Field-{n}\":\"{}\"", "v".repeat(16)));
     let valid = format!(r#""labels":{{{labels}}},"http":{{"headers":{{{headers}}}}}"#);
     for (name, fields) in heavy_fields(1 << 19).into_iter().chain([("small valid values", valid)]) {
         bodies.push((name, request(filled(bytes, 10_000, |n| monitor(n, &fields))), &[200]));
     }
+
     let shape = |(name, body, statuses): (&str, String, _)| {
         let (name, path, body) = (format!("apply: {name}"), "/api/v1/apply", body.into_bytes());
         Shape { name, method: "POST", path, encoding: "identity", body, statuses }
     };
     let mut shapes: Vec<_> = bodies.into_iter().map(shape).collect();
+
     let mut gzip = GzEncoder::new(Vec::new(), Compression::fast());
     gzip.write_all(&shapes[1].body).unwrap();
     let body = gzip.finish().unwrap();
@@ -89,15 +93,16 @@ pub(super) fn apply(bytes: usize) -> Vec<Shape> {
     shapes
 }
 
-/// A request with as many valid monitors as fit into `bytes`. Each sends a long body.
+/// Returns an apply request with as many valid monitors as fit in `bytes`, each with a large
+/// request body.
 pub(super) fn valid_monitors(bytes: usize) -> String {
     let fields = format!(r#""http":{{"method":"POST","body":"{}"}}"#, "a".repeat(64_000));
     let resources = filled(bytes - 200, usize::MAX, |n| monitor(n, &fields));
     format!(r#"{{"source":"a","resources":[{resources}]}}"#)
 }
 
-/// Bodies of up to 1 MiB for the other endpoints that take many items, and for the sign-in, which
-/// anybody can call.
+/// Returns payloads of up to 1 MiB for the other bulk endpoints and for the unauthenticated login
+/// endpoint.
 pub(super) fn others() -> Vec<Shape> {
     let bytes = (1 << 20) - 200;
     let change = |fields| format!(r#"{{"select":{{"labels":{{"a":"b"}}}},"change":{{{fields}}}}}"#);
@@ -126,6 +131,7 @@ pub(super) fn others() -> Vec<Shape> {
             &[413],
         ),
     ];
+
     for (name, fields) in heavy_fields(bytes) {
         bodies.push((name, "PATCH", monitors, change(fields), &[200]));
     }
