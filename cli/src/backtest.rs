@@ -1,4 +1,5 @@
-//! `hyperverge backtest`: runs stored results through another policy.
+//! The `hyperverge backtest` command, which replays stored results against a proposed alerting
+//! policy.
 
 use crate::print::{self, row};
 use crate::session::{Output, client, optional_argument};
@@ -6,52 +7,53 @@ use anyhow::{Result, bail};
 use hyperverge_api_types::{Backtest, BacktestDifference, NewBacktest};
 use serde_json::{Map, Value, json};
 
-/// The proposed policy. Fields that are left out keep their values.
+/// The proposed policy. Omitted settings keep their current values.
 #[derive(Debug, clap::Args)]
 pub struct Options {
-    /// The monitor's name or id.
+    /// Name or ID of the monitor.
     monitor: String,
-    /// Start of the results, RFC 3339. The default is a day before --to.
+    /// Start of the time range, in RFC 3339 format. Defaults to one day before --to.
     #[arg(long, value_name = "TIME")]
     from: Option<String>,
-    /// End of the results, RFC 3339. The default is now.
+    /// End of the time range, in RFC 3339 format. Defaults to now.
     #[arg(long, value_name = "TIME")]
     to: Option<String>,
     /// How many regions must be down: any, majority, all, or a number.
     #[arg(long)]
     quorum: Option<String>,
-    /// Failed checks in a row until a region is down.
+    /// Number of consecutive failed checks before a region is down.
     #[arg(long)]
     fail_after: Option<u32>,
-    /// Successful checks in a row until a region is up again.
+    /// Number of consecutive successful checks before a region recovers.
     #[arg(long)]
     recover_after: Option<u32>,
-    /// Age at which the last result of a region no longer counts, such as 90s.
+    /// Age after which a region's latest result is ignored, such as 90s.
     #[arg(long, value_name = "DURATION")]
     stale_after: Option<String>,
-    /// How long an outage lasts until people are notified, such as 2m.
+    /// How long an outage must last before a notification is sent, such as 2m.
     #[arg(long, value_name = "DURATION")]
     notify_after: Option<String>,
-    /// Shares of failed checks from which it is degraded and down, such as 5%,50%, or `off`.
+    /// Failure rates at which the monitor is degraded and down, such as 5%,50%, or `off`.
     #[arg(long, value_name = "SHARES")]
     failure_rate: Option<String>,
-    /// Number of openings and resolutions at which the monitor flaps. 0 means never.
+    /// Number of times incidents must open or resolve for the monitor to count as flapping. Use 0
+    /// to disable flap detection.
     #[arg(long, value_name = "CHANGES")]
     flap_changes: Option<u32>,
-    /// Time within which they are counted, such as 30m.
+    /// Time window for counting --flap-changes, such as 30m.
     #[arg(long, value_name = "DURATION")]
     flap_within: Option<String>,
-    /// How long a flapping monitor must be up until its incident resolves, such as 10m.
+    /// How long a flapping monitor must stay up before its incident resolves, such as 10m.
     #[arg(long, value_name = "DURATION")]
     flap_settle: Option<String>,
-    /// Regions that count, separated by commas.
+    /// Comma-separated list of regions to include.
     #[arg(long, value_delimiter = ',')]
     regions: Option<Vec<String>>,
     #[command(flatten)]
     output: Output,
 }
 
-/// Requests the backtest and prints the answer.
+/// Runs the backtest and prints the result.
 pub async fn run(options: Options) -> Result<()> {
     let request = question(&options)?;
     options.output.print(&client()?.post("backtests", &request).await?, show)
@@ -69,12 +71,14 @@ fn question(options: &Options) -> Result<NewBacktest> {
     {
         policy.extend(value.as_ref().map(|value| (name.to_owned(), json!(value))));
     }
+
     let rate = options.failure_rate.as_deref().map(|text| match text.split_once(',') {
         Some((degraded, down)) => json!({ "degraded": degraded, "down": down }),
         None if text.contains('%') => json!({ "degraded": text }),
         None => json!(text),
     });
     policy.extend(rate.map(|rate| ("failure_rate".to_owned(), rate)));
+
     flap.extend(options.flap_changes.map(|value| ("changes".to_owned(), json!(value))));
     for (name, value) in [("within", &options.flap_within), ("settle", &options.flap_settle)] {
         flap.extend(value.as_ref().map(|value| (name.to_owned(), json!(value))));
@@ -82,9 +86,11 @@ fn question(options: &Options) -> Result<NewBacktest> {
     if !flap.is_empty() {
         policy.insert("flap".to_owned(), Value::Object(flap));
     }
+
     if let Some(quorum) = &options.quorum {
         policy.insert("quorum".to_owned(), read_quorum(quorum)?);
     }
+
     Ok(NewBacktest {
         monitor: options.monitor.clone(),
         from: optional_argument("from", options.from.as_deref())?,
@@ -105,6 +111,7 @@ fn read_quorum(word: &str) -> Result<Value> {
 fn show(answer: &Backtest) {
     print::line(&answer.summary);
     print::line("");
+
     let delay = |ms: Option<i64>| match ms {
         Some(ms) => format!("{:.1}s", ms as f64 / 1_000.0),
         None => "-".to_owned(),
@@ -116,6 +123,7 @@ fn show(answer: &Backtest) {
     let rows: Vec<_> = answer.against_sent.items.iter().map(cells).collect();
     let head = ["NOTIFICATION", "FIRST FAILED CHECK", "SENT AFTER", "PROPOSED AFTER", "WHY"];
     print::table(&head, &rows);
+
     print::line("");
     let outages = if answer.present.paged == 1 { "outage" } else { "outages" };
     print::line(&format!(

@@ -1,4 +1,4 @@
-//! `hyperverge check`: checks a target once from every region.
+//! The `hyperverge check` command, which checks a target once from every region.
 
 use crate::client::{Client, Patience};
 use crate::session::{Output, client, typed};
@@ -13,31 +13,32 @@ use std::process::ExitCode;
 /// Exit code if the target is not up.
 const NOT_UP: u8 = 8;
 
-/// What to check.
+/// Arguments for `hyperverge check`.
 #[derive(Debug, clap::Args)]
 pub struct Options {
-    /// A URL, or another address that the kind of check takes, such as db.example.com:5432.
+    /// The URL to check, or another address suitable for the check type, such as
+    /// db.example.com:5432.
     target: String,
-    /// Kind of check, such as http, tcp, icmp, dns, tls or postgres.
+    /// Check type, such as http, tcp, icmp, dns, tls or postgres.
     #[arg(long = "type", value_name = "KIND", default_value = "http")]
     kind: String,
-    /// Regions, separated by commas. The default is every region.
+    /// Comma-separated list of regions to check from. Defaults to all regions.
     #[arg(long, value_delimiter = ',')]
     from: Vec<String>,
-    /// Another field of a monitor, such as login.username=monitor.
+    /// Set any other monitor field, such as login.username=monitor.
     #[arg(long, value_name = "FIELD=VALUE")]
     set: Vec<String>,
-    /// How long the check may take.
+    /// Timeout for the check.
     #[arg(long, default_value = "10s")]
     timeout: String,
-    /// Also print the HTTP answer that one region got, without secrets.
+    /// Also print the HTTP response from one region, with secrets redacted.
     #[arg(long)]
     preview: bool,
     #[command(flatten)]
     output: Output,
 }
 
-/// Stores nothing and notifies nobody.
+/// Runs a one-off check, without storing results or sending notifications.
 pub(crate) async fn run(options: Options) -> Result<ExitCode> {
     let mut body = json!({ "name": "check", "target": options.target, "kind": options.kind, "timeout": options.timeout });
     if !options.from.is_empty() && options.from != ["*"] {
@@ -47,7 +48,7 @@ pub(crate) async fn run(options: Options) -> Result<ExitCode> {
     send(&client()?, path, &fields::set(body, &options.set)?, options.output).await
 }
 
-/// Sends a request for a check, and prints the answer of each region as it arrives.
+/// Requests a check, and prints each region's result as it arrives.
 pub(crate) async fn send(
     client: &Client,
     path: &str,
@@ -57,7 +58,8 @@ pub(crate) async fn send(
     let mut lines = Lines::default();
     let answer = client
         .post_lines(path, body, Patience::USUAL, |so_far| {
-            // The last line is read again below, which reports an error.
+            // Ignore parse errors here. The final line is parsed again below, where errors are
+            // reported.
             if output.is_table()
                 && let Ok(so_far) = typed(so_far)
             {
@@ -69,23 +71,23 @@ pub(crate) async fn send(
     Ok(exit_code(typed::<Check>(&answer)?.verdict.is(Verdict::Up)))
 }
 
-/// The exit code of a command that checks targets or receivers.
+/// Returns the exit code for a command that checks targets or notification receivers.
 pub(crate) fn exit_code(is_up: bool) -> ExitCode {
     if is_up { ExitCode::SUCCESS } else { ExitCode::from(NOT_UP) }
 }
 
-/// Says why a region has no result.
+/// Formats the reason that a region has no result.
 pub(crate) fn not_checked(MissingRegion { region, why }: &MissingRegion) -> String {
     format!("{region}: not checked, because {why}")
 }
 
-/// Prints a line for each region as soon as its answer arrives.
+/// Prints a table row for each region as soon as its result arrives.
 #[derive(Default)]
 struct Lines {
     regions: BTreeSet<String>,
 }
 
-/// The columns and their widths. The last column has no fixed width.
+/// Column headings and widths. The last column isn't padded.
 const COLUMNS: [(&str, usize); 8] = [
     ("REGION", 14),
     ("ANSWER", 8),
@@ -98,7 +100,7 @@ const COLUMNS: [(&str, usize); 8] = [
 ];
 
 impl Lines {
-    /// Prints the regions of `answer` that it has not printed yet.
+    /// Prints the results in `check` that haven't been printed yet.
     fn add(&mut self, answer: &Check) {
         let items = &answer.items;
         if self.regions.is_empty() && !items.is_empty() {
@@ -143,7 +145,7 @@ fn write(cells: &[String; 8]) {
     print::line(padded.collect::<Vec<_>>().join("  ").trim_end());
 }
 
-/// The message of a check, and the trace of a failure.
+/// Returns a check's message, followed by its trace if the check failed.
 pub(crate) fn message(item: &CheckResult) -> String {
     let trace = item.trace_of_failure().map(|trace| format!("; trace: {trace}"));
     print::optional(&item.message) + &trace.unwrap_or_default()

@@ -1,16 +1,16 @@
-//! The commands of `hyperverge`.
+//! Defines and dispatches the `hyperverge` subcommands.
 //!
-//! | exit code | means |
+//! | Exit code | Meaning |
 //! |---|---|
-//! | 0 | done |
-//! | 1 | another error |
-//! | 2 | wrong arguments |
-//! | 3 | not signed in, or not allowed |
-//! | 4 | not found |
-//! | 5 | refused by the control plane |
-//! | 6 | the control plane cannot be reached, failed, or is busy |
-//! | 7 | the files differ from what is there (`diff`, `apply --dry-run`) |
-//! | 8 | a target is not up (`check`, `monitors check`, `test`), or a receiver refused (`channels test`) |
+//! | 0 | Success |
+//! | 1 | Any other error |
+//! | 2 | Invalid arguments |
+//! | 3 | Not signed in, or permission denied |
+//! | 4 | Not found |
+//! | 5 | Rejected by the control plane |
+//! | 6 | The control plane is unreachable, failing or busy |
+//! | 7 | There are pending changes (`diff`, `apply --dry-run`) |
+//! | 8 | A target is not up (`check`, `monitors check`, `test`), or a receiver rejected the message (`channels test`) |
 
 use crate::commands::{
     AgentsCommand, AuditLogCommand, ChannelsCommand, DeadLettersCommand, DeliveriesCommand,
@@ -27,11 +27,11 @@ use futures_util::future::LocalBoxFuture;
 use std::path::PathBuf;
 use std::process::ExitCode;
 
-/// HyperVerge's command line.
+/// The HyperVerge CLI.
 #[derive(Debug, Parser)]
 #[command(name = "hyperverge", version, about, arg_required_else_help = true)]
 pub struct Arguments {
-    /// PEM file of more certificate authorities to trust. [environment: HYPERVERGE_CA_FILE]
+    /// PEM file with additional CA certificates to trust. [environment: HYPERVERGE_CA_FILE]
     #[arg(long, global = true, value_name = "FILE")]
     ca_file: Option<PathBuf>,
     #[command(subcommand)]
@@ -42,78 +42,78 @@ pub struct Arguments {
 enum Command {
     /// Run a demo on this machine: a control plane, three agents, and a target that you can break.
     Demo(demo::Options),
-    /// Run a control plane with its own agent, as the container image `hyperverge` does.
+    /// Run a control plane and a local agent, as the `hyperverge` container image does.
     OneHost(one_host::Options),
-    /// Sign in to a control plane, for all other commands.
+    /// Sign in to a control plane, and save the session for other commands.
     Login(login::Options),
     /// Sign out.
     Logout,
-    /// Show who is signed in.
+    /// Show the signed-in user.
     Whoami(Output),
     /// Show how many monitors are down, and the open incidents.
     Status(status::Options),
-    /// Check a target once from every region, without a monitor.
+    /// Check a target once from every region, without creating a monitor.
     Check(check::Options),
-    /// Check monitors now, as a gate of a deployment. Exits with 8 unless all are up.
+    /// Run monitors now to gate a deployment. Exits with code 8 unless all are up.
     Test(gate::Options),
-    /// Show what `apply` would change. Exits with 7 if something would.
+    /// Show what `apply` would change. Exits with code 7 if there are changes.
     Diff(code::DiffOptions),
-    /// Create and change monitors, channels and other resources as files describe them.
+    /// Create and update monitors, channels and other resources from files.
     Apply(code::ApplyOptions),
-    /// Write monitors, channels and other resources as files for `apply`.
+    /// Export monitors, channels and other resources as files for `apply`.
     Export(code::ExportOptions),
-    /// Convert an OpenAPI document, a curl command, or monitors of Uptime Kuma, Gatus,
-    /// blackbox_exporter or openstatus to files for `apply`.
+    /// Convert an OpenAPI document, a curl command, or monitors from Uptime Kuma, Gatus,
+    /// blackbox_exporter or openstatus into files for `apply`.
     #[command(subcommand)]
     Import(import::Command),
-    /// Print a JSON Schema, with which editors complete and check files for `apply`.
+    /// Print a JSON Schema for editor completion and validation of resource files.
     Schema,
-    /// Check files for `apply` without a control plane.
+    /// Validate resource files without contacting a control plane.
     Validate(code::ValidateOptions),
-    /// List and rename sources, which own the resources that they applied.
+    /// List and rename the sources that own applied resources.
     #[command(subcommand)]
     Sources(code::SourcesCommand),
-    /// Keep monitors in step with Kubernetes, or with Prometheus' `file_sd` or `http_sd`.
+    /// Sync monitors with Kubernetes, or with Prometheus `file_sd` or `http_sd` targets.
     #[command(subcommand)]
     Discover(discover::Command),
     /// List, acknowledge and explain incidents.
     #[command(subcommand)]
     Incidents(incidents::Command),
-    /// List, create, change and explain monitors.
+    /// List, create, edit and explain monitors.
     #[command(subcommand)]
     Monitors(monitors::Command),
-    /// List and create objectives, and show their error budgets.
+    /// List and create SLOs, and show their error budgets.
     #[command(subcommand)]
     Objectives(commands::ObjectivesCommand),
-    /// Print uptime, objectives, durations and outages of a period as HTML, CSV or JSON.
+    /// Report uptime, SLOs, response times and outages for a period, as HTML, CSV or JSON.
     Report(commands::ReportOptions),
-    /// Mail a report after each day, week or month.
+    /// Schedule daily, weekly or monthly email reports.
     #[command(subcommand)]
     ReportSchedules(commands::ReportSchedulesCommand),
-    /// Exclude a time from uptime, or add an outage that no check saw.
+    /// Exclude a period from uptime, or record an outage that checks didn't detect.
     #[command(subcommand)]
     Corrections(commands::CorrectionsCommand),
-    /// Show which notifications another policy would have sent.
+    /// Show which notifications a different policy would have sent.
     Backtest(backtest::Options),
-    /// List and revoke agents, the programs that check targets.
+    /// List and revoke the agents that run checks.
     #[command(subcommand)]
     Agents(AgentsCommand),
     /// List and retire regions, and create tokens to enrol agents.
     #[command(subcommand)]
     Regions(RegionsCommand),
-    /// List, create, change and test channels, which send notifications.
+    /// List, create, edit and test notification channels.
     #[command(subcommand)]
     Channels(ChannelsCommand),
-    /// List, create, test and delete routes, which send incidents to more channels.
+    /// List, create, test and delete routes, which send incidents to additional channels.
     #[command(subcommand)]
     Routes(RoutesCommand),
     /// Create and rotate named secrets, which monitors and channels share.
     #[command(subcommand)]
     Secrets(SecretsCommand),
-    /// Suppress notifications of a known problem.
+    /// Suppress notifications for a known problem.
     #[command(subcommand)]
     Silences(SuppressionsCommand<commands::Once>),
-    /// Suppress notifications during announced work.
+    /// Suppress notifications during scheduled maintenance.
     #[command(subcommand)]
     Maintenance(SuppressionsCommand<commands::RepeatOptions>),
     /// List the notifications that were sent.
@@ -122,36 +122,37 @@ enum Command {
     /// List, resend and discard notifications that could not be delivered.
     #[command(subcommand)]
     DeadLetters(DeadLettersCommand),
-    /// Write on status pages for customers, and export them.
+    /// Post updates to status pages, and export the pages.
     #[command(subcommand)]
     StatusPages(StatusPagesCommand),
     /// Rename your organisation.
     #[command(subcommand)]
     Organisation(OrganisationCommand),
-    /// Invite and remove people, and change their roles.
+    /// Invite and remove users, and change their roles.
     #[command(subcommand)]
     People(PeopleCommand),
-    /// Create and revoke API tokens, with which programs sign in.
+    /// Create and revoke API tokens for scripts and integrations.
     #[command(subcommand)]
     Tokens(TokensCommand),
     /// Show who changed what.
     #[command(subcommand)]
     AuditLog(AuditLogCommand),
-    /// Print completions for a shell.
+    /// Generate shell completions.
     Completion { shell: clap_complete::Shell },
-    /// Write manual pages into a folder.
+    /// Write the man pages to a directory.
     #[command(hide = true)]
     Man { folder: PathBuf },
 }
 
 impl Arguments {
-    /// Runs the command that was typed.
+    /// Runs the selected subcommand and returns its exit code.
     pub fn run(self) -> LocalBoxFuture<'static, anyhow::Result<ExitCode>> {
         Box::pin(async move {
             let named = std::env::var_os("HYPERVERGE_CA_FILE").filter(|name| !name.is_empty());
             if let Some(file) = self.ca_file.or_else(|| named.map(PathBuf::from)) {
                 client::trust(&file)?;
             }
+
             match self.command {
                 Command::Demo(options) => demo::run(options).await,
                 Command::OneHost(options) => one_host::run(options).await,
@@ -191,7 +192,8 @@ impl Arguments {
                 Command::Tokens(command) => command.run().await,
                 Command::AuditLog(command) => command.run().await,
                 Command::Completion { shell } => {
-                    // The generator panics if it cannot write, as into a closed pipe.
+                    // Generate into a buffer, because the generator panics on write errors such as
+                    // a closed pipe.
                     let mut script = Vec::new();
                     clap_complete::generate(shell, &mut Self::command(), "hyperverge", &mut script);
                     print::raw(&String::from_utf8_lossy(&script));

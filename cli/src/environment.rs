@@ -1,10 +1,11 @@
-//! `HYPERVERGE_URL` and `HYPERVERGE_TOKEN`, with which scripts choose a control plane.
+//! Reads `HYPERVERGE_URL` and `HYPERVERGE_TOKEN`, which scripts use to select a control plane.
 
 use crate::client::{Client, ClientError, TokenFile};
 use anyhow::{Context, Result, ensure};
 use url::Url;
 
-/// The two variables, without spaces and line ends around them. An empty one counts as not set.
+/// The trimmed values of `HYPERVERGE_URL` and `HYPERVERGE_TOKEN`. Empty values are treated as
+/// unset.
 pub(crate) struct Environment {
     url: Option<String>,
     token: Option<String>,
@@ -22,7 +23,7 @@ impl Environment {
         Self { url: set(url), token: set(token) }
     }
 
-    /// The client with the API token, if there is one.
+    /// Returns a client that uses `HYPERVERGE_TOKEN`, or `None` if it is unset.
     pub(crate) fn token_client(&self) -> Result<Option<Client>> {
         let Some(token) = &self.token else { return Ok(None) };
         let url = self.url.as_deref().context("HYPERVERGE_TOKEN is set, but not HYPERVERGE_URL")?;
@@ -33,8 +34,10 @@ impl Environment {
         Ok(Some(Client::with_token(&base_url("HYPERVERGE_URL", url)?, token.clone())?))
     }
 
-    /// The client with the stored session. It fails if `HYPERVERGE_URL` alone names another
-    /// control plane, so that a command for staging cannot reach production.
+    /// Returns a client for the stored session.
+    ///
+    /// Fails if `HYPERVERGE_URL` is set without a token and points to a different control plane, so
+    /// that a command meant for staging can't reach production.
     pub(crate) fn session_client(&self, file: TokenFile) -> Result<Client> {
         let client = Client::signed_in(file)?;
         if let (Some(url), None) = (&self.url, &self.token) {
@@ -47,7 +50,8 @@ impl Environment {
     }
 }
 
-/// Reads the address of a control plane. `origin` is the option or variable that it came from.
+/// Validates and normalises a control plane URL. `origin` is the option or variable to mention in
+/// errors.
 pub(crate) fn base_url(origin: &str, text: &str) -> Result<String> {
     let text = text.trim().trim_end_matches('/');
     let is_http = Url::parse(text).is_ok_and(|url| matches!(url.scheme(), "http" | "https"));
@@ -68,6 +72,7 @@ mod tests {
         let [email, access_token, refresh_token] = ["a", "b", "c"].map(str::to_owned);
         let url = "http://production.example".to_owned();
         file.save(&Tokens { url, email, access_token, refresh_token }).unwrap();
+
         let works = |url| Environment::of(url, "\n").session_client(file.clone()).is_ok();
         for same in ["", "http://production.example/\n", "HTTP://Production.example:80"] {
             assert!(works(same), "{same}");

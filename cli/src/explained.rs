@@ -1,4 +1,4 @@
-//! Prints what explanations of incidents and of monitors have in common.
+//! Output shared by `incidents explain` and `monitors explain`.
 
 use crate::print::{self, optional, row};
 use hyperverge_api_types::{
@@ -13,7 +13,7 @@ pub(crate) fn vote(count: &VoteCount, indent: &str) {
     }
 }
 
-/// Prints the confirmation checks, and why others were not made.
+/// Prints the confirmation rounds, and the reasons for any that were skipped.
 pub(crate) fn confirmation(rounds: &[ConfirmationRound], skipped: &[SkippedConfirmation]) {
     for ConfirmationRound { asked_at, region, is_recheck, orders, .. } in rounds {
         let why = match is_recheck {
@@ -26,6 +26,7 @@ pub(crate) fn confirmation(rounds: &[ConfirmationRound], skipped: &[SkippedConfi
             print::line(&format!("  {}: {}", order.region, answered(order)));
         }
     }
+
     if !skipped.is_empty() {
         print::line("");
     }
@@ -34,7 +35,7 @@ pub(crate) fn confirmation(rounds: &[ConfirmationRound], skipped: &[SkippedConfi
     }
 }
 
-/// The answer of one region.
+/// Describes the result of one region's confirmation checks.
 fn answered(order: &RegionConfirmation) -> String {
     let seen = match (order.successes, order.failures) {
         (0, 0) => "no answer".to_owned(),
@@ -44,6 +45,7 @@ fn answered(order: &RegionConfirmation) -> String {
         (_, 1) => "1 failure, then a success".to_owned(),
         (_, failures) => format!("{failures} failures, then a success"),
     };
+
     match (order.sent_at, order.answered_at) {
         (None, None) => "the request did not reach it".to_owned(),
         (_, None) => format!("{seen}, and some checks are missing"),
@@ -51,7 +53,7 @@ fn answered(order: &RegionConfirmation) -> String {
     }
 }
 
-/// Prints the checks that the answer is based on.
+/// Prints the checks that the explanation is based on.
 pub(crate) fn checks(checks: &[ExplainedCheck]) {
     if checks.is_empty() {
         return;
@@ -72,7 +74,7 @@ pub(crate) fn checks(checks: &[ExplainedCheck]) {
     print::table(&["CHECK", "REGION", "OUTCOME", "REASON", ""], &rows);
 }
 
-/// Prints the group of the incident, with its cause and its members.
+/// Prints the incident's group, with its cause and members.
 pub(crate) fn group(group: Option<&ExplainedGroup>) {
     let Some(group) = group else { return };
     print::line("");
@@ -85,19 +87,21 @@ pub(crate) fn group(group: Option<&ExplainedGroup>) {
     print::line(&format!(
         "  members       {all}, {open} of them still failing; opened at {opened_at}, {end}"
     ));
+
     let cells = |one: &GroupMember| {
         let name = format!("  {}", one.subject.name);
         row![name, one.verdict, one.scope, one.state, one.started_at, one.id]
     };
     let rows: Vec<_> = group.members.iter().map(cells).collect();
     print::table(&["  MEMBER", "VERDICT", "SCOPE", "STATE", "BEGAN", "INCIDENT"], &rows);
+
     let more = u64::from(all).saturating_sub(rows.len() as u64);
     if more > 0 {
         print::line(&format!("  and {more} more: hyperverge incidents list --group {}", group.id));
     }
 }
 
-/// Prints each notification, and its deliveries.
+/// Prints the planned notifications and their deliveries.
 pub(crate) fn notices(
     planned: &[PlannedNotification],
     deliveries: &[ExplainedDelivery],
@@ -132,7 +136,7 @@ fn delivery(one: &ExplainedDelivery, group: Option<&ExplainedGroup>) -> String {
     format!("  {channel}{to}, that it {happened}{through}: {state} after {attempts}{error}")
 }
 
-/// The kind of a notification, as words after "that it".
+/// Returns the verb for a notification kind, to complete the phrase "Notification that it …".
 fn happened(kind: &str) -> &str {
     match kind {
         "opened" => "began",

@@ -1,10 +1,10 @@
-//! Reads `--set FIELD=VALUE`, for monitors, checks and channels.
+//! Parses `--set FIELD=VALUE` arguments for monitors, checks and channels.
 
 use anyhow::{Context, Result};
 use serde_json::{Value, json};
 
-/// Fields whose value is text, even if it looks like a number, a list or a comment. An entry with
-/// a dot at its end stands for all fields below it.
+/// Fields whose values are always strings, even if they look like a number, a list or a comment. An
+/// entry ending in a dot matches all nested fields.
 const TEXTS: &[&str] = &[
     "name",
     "title",
@@ -56,13 +56,14 @@ const TEXTS: &[&str] = &[
     "config.account_sid",
     "config.from",
 ];
-/// Lists of texts, such as the phone number `+4930123` or the region `no`.
+/// Fields that are lists of strings, so that items such as the phone number `+4930123` or the
+/// region `no` aren't coerced.
 const TEXT_LISTS: &[&str] =
     &["regions", "notify", "depends_on", "http.auth.oauth2.scopes", "config.to"];
-/// Objects whose keys users choose. Such a key may have dots.
+/// Maps with user-defined keys, which may themselves contain dots.
 const MAPS: &[&str] = &["labels", "measure", "headers", "metadata"];
 
-/// Puts each `a.b=value` into `body`, as `{"a": {"b": value}}`.
+/// Merges each `a.b=value` assignment into `body` as `{"a": {"b": value}}`.
 pub(crate) fn set(mut body: Value, pairs: &[String]) -> Result<Value> {
     for pair in pairs {
         let (field, text) =
@@ -93,6 +94,7 @@ fn value(field: &str, text: &str) -> Value {
     if let Some(inner) = unquoted(trimmed) {
         return json!(inner);
     }
+
     if TEXT_LISTS.contains(&field) {
         return serde_saphyr::from_str::<Vec<String>>(text).map_or(json!(text), Value::from);
     }
@@ -100,16 +102,17 @@ fn value(field: &str, text: &str) -> Value {
     if TEXTS.iter().any(covers) || trimmed.starts_with("{{") {
         return json!(text);
     }
+
     let parsed = serde_json::from_str(text).ok().or_else(|| serde_saphyr::from_str(text).ok());
     match parsed {
         Some(list_or_object @ (Value::Array(_) | Value::Object(_))) => list_or_object,
-        // YAML drops what follows a `#`.
+        // Keep text containing `#` as a string, because YAML would discard the rest as a comment.
         Some(scalar @ (Value::Bool(_) | Value::Number(_))) if !text.contains('#') => scalar,
         _ => json!(text),
     }
 }
 
-/// The text between a pair of quotes, if they enclose the whole value.
+/// Removes the quotes from `text`, or returns `None` unless the entire value is quoted.
 fn unquoted(text: &str) -> Option<String> {
     match text.strip_prefix('\'').and_then(|rest| rest.strip_suffix('\'')) {
         Some(inner) if !inner.replace("''", "").contains('\'') => Some(inner.replace("''", "'")),

@@ -1,12 +1,13 @@
-//! `hyperverge`, the command line.
+//! The `hyperverge` CLI.
 //!
-//! [`client`] calls the REST API. [`fleet`] runs a control plane and agents on one machine.
-//! [`demo`] and the end-to-end tests use both.
+//! Start with [`command`], which defines and dispatches the subcommands. [`client`] calls the REST
+//! API, and [`fleet`] runs a control plane and agents on one machine. [`demo`] and the end-to-end
+//! tests are built on those two modules.
 //!
-//! To add a command `hyperverge <noun> <verb>`, add a variant in [`command`], and a module
-//! with the name of the noun and a file for each verb. [`session`] has the client of the
-//! person who is signed in. Requests and answers are the types of `hyperverge_api_types`.
-//! [`mod@print`] prints answers and errors, and sets the exit code.
+//! To add `hyperverge <noun> <verb>`, add a variant in [`command`], and a module named after the
+//! noun with one file per verb. [`session`] provides a client for the signed-in user, and
+//! `hyperverge_api_types` defines the requests and responses. [`mod@print`] prints responses and
+//! errors, and chooses the exit code.
 
 pub mod backtest;
 pub mod check;

@@ -1,4 +1,4 @@
-//! `hyperverge login`, `logout` and `whoami`.
+//! The `hyperverge login`, `logout` and `whoami` commands.
 
 use crate::client::{Client, ClientError, Login, TokenFile};
 use crate::environment::{Environment, base_url};
@@ -11,26 +11,28 @@ use serde_json::{Value, json};
 use std::io::{BufRead, IsTerminal, Write};
 use std::path::PathBuf;
 
-/// Options of `hyperverge login`.
+/// Arguments for `hyperverge login`.
 #[derive(Debug, clap::Args)]
 pub struct Options {
-    /// Address of the control plane, such as `https://hyperverge.example.com`.
+    /// URL of the control plane, such as `https://hyperverge.example.com`.
     #[arg(long)]
     url: String,
     #[arg(long)]
     email: String,
-    /// File with the password in its first line. Without it, HYPERVERGE_PASSWORD is used, or a prompt.
+    /// Read the password from the first line of FILE. By default, it is read from
+    /// HYPERVERGE_PASSWORD or a prompt.
     #[arg(long, value_name = "FILE")]
     password_file: Option<PathBuf>,
 }
 
-/// Signs in.
+/// Signs in and saves the session.
 pub async fn run(options: Options) -> Result<()> {
     let url = base_url("--url", &options.url)?;
     let password = password(options.password_file)?;
     let mut login = Login { email: options.email, password, code: None };
     let file = TokenFile::of_user().context("finding the folder for the tokens")?;
     let client = Client::new(&url, login.clone())?;
+
     match client.sign_in(&login, &file).await {
         Err(error) if wants_code(&error) && std::io::stdin().is_terminal() => {
             login.code = Some(ask("Code of your authenticator: ")?);
@@ -38,6 +40,7 @@ pub async fn run(options: Options) -> Result<()> {
         }
         other => other?,
     }
+
     print::line(&format!(
         "Signed in to {url} as {}. The session is stored in {}",
         login.email,
@@ -50,13 +53,14 @@ fn wants_code(error: &ClientError) -> bool {
     matches!(error, ClientError::Problem { errors, .. } if errors.iter().any(|one| one.field == "code"))
 }
 
-/// Signs out, and deletes the tokens.
+/// Signs out and deletes the stored tokens.
 pub(crate) async fn logout() -> Result<()> {
     let file = TokenFile::of_user().context("finding the tokens")?;
     if file.load()?.is_none() {
         print::line("You were not signed in.");
         return Ok(());
     }
+
     let client = Environment::read().session_client(file.clone())?;
     // Delete the tokens even if the session has already ended.
     let ended = client.post::<Value>("auth/logout", &json!({})).await;
@@ -68,7 +72,7 @@ pub(crate) async fn logout() -> Result<()> {
     }
 }
 
-/// Prints who is signed in.
+/// Prints the signed-in user or API token.
 pub(crate) async fn whoami(output: Output) -> Result<()> {
     output.print(&client()?.get("me").await?, |me: &Account| {
         let name = match &me.token {
@@ -94,16 +98,18 @@ fn password(file: Option<PathBuf>) -> Result<String> {
     ask("Password: ")
 }
 
-/// Asks a question at the terminal, and hides the answer.
+/// Prompts for a line of input on the terminal, with echo disabled.
 pub(crate) fn ask(question: &str) -> Result<String> {
     let mut out = std::io::stderr();
     write!(out, "{question}").ok();
     out.flush().ok();
+
     let stdin = std::io::stdin();
     let shown = tcgetattr(&stdin).context("asking at the terminal")?;
     let mut hidden = shown.clone();
     hidden.local_modes.remove(LocalModes::ECHO);
     tcsetattr(&stdin, OptionalActions::Flush, &hidden).context("hiding the answer")?;
+
     let mut typed = String::new();
     let read = stdin.lock().read_line(&mut typed);
     tcsetattr(&stdin, OptionalActions::Flush, &shown).context("restoring the terminal")?;

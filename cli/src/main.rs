@@ -1,4 +1,5 @@
-//! Reads the arguments, runs the command, and prints an error if it fails.
+//! Entry point of the `hyperverge` CLI, which parses the arguments, runs the command and reports
+//! any error. The commands are defined in the library's `command` module.
 
 use clap::Parser;
 use hyperverge_cli::command::Arguments;
@@ -8,7 +9,7 @@ use std::process::ExitCode;
 #[tokio::main]
 async fn main() -> ExitCode {
     let arguments = Arguments::parse();
-    // This fails if a provider is installed already, which does no harm.
+    // Ignore the error, which only means that a provider is already installed.
     rustls::crypto::ring::default_provider().install_default().ok();
     match arguments.run().await.and_then(|code| complete().map(|()| code)) {
         Ok(code) => code,

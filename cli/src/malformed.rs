@@ -1,11 +1,11 @@
-//! The error for a file whose content cannot be read. Its exit code is that of invalid input.
+//! The error for a file that can't be parsed, which uses the exit code for invalid input.
 
 use std::fmt::Display;
 
 #[derive(Debug, thiserror::Error)]
-#[error("{place}: {cause}")]
+#[error("{location}: {cause}")]
 pub(crate) struct Malformed {
-    /// The file, with the line if it is known.
+    /// The file name, followed by the line number if known.
     pub(crate) place: String,
     pub(crate) cause: String,
 }

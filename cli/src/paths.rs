@@ -1,4 +1,4 @@
-//! `hyperverge monitors trace`, and the paths of `hyperverge incidents show`.
+//! Traceroute output for `hyperverge monitors trace` and `hyperverge incidents show`.
 
 use crate::print::{self, optional};
 use crate::session::{Output, client, monitor_id};
@@ -13,7 +13,7 @@ pub(crate) async fn trace(monitor: &str, output: Output) -> Result<()> {
     output.print(&answer, |paths: &Paths| paths.items.iter().for_each(show))
 }
 
-/// Prints a path, with a line for each hop.
+/// Prints a network path, one hop per line.
 pub(crate) fn show(path: &RegionPath) {
     let to = optional(&path.address.as_ref().map(|address| format!(" to {address}")));
     print::line(&format!("{}{to}: {}.", path.region, path.summary));

@@ -1,4 +1,4 @@
-//! Prints the output of commands. A closed pipe is not an error.
+//! Output helpers for commands. A closed pipe isn't treated as an error.
 
 use crate::client::ClientError;
 use hyperverge_protocol::problem::FieldProblem;
@@ -9,10 +9,11 @@ use std::io::{self, ErrorKind, Write};
 use std::process::ExitCode;
 use std::sync::OnceLock;
 
-/// The first error of standard output. The command goes on, so that its exit code stays true.
+/// The first error from writing to standard output. Commands keep running after a write error, so
+/// that their exit code still reflects their result.
 static OUTPUT_ERROR: OnceLock<io::Error> = OnceLock::new();
 
-/// Prints text as it is.
+/// Prints `text` without sanitising it or appending a newline.
 pub(crate) fn raw(text: &str) {
     let mut out = io::stdout().lock();
     if let Err(error) = out.write_all(text.as_bytes()).and_then(|()| out.flush()) {
@@ -20,12 +21,13 @@ pub(crate) fn raw(text: &str) {
     }
 }
 
-/// Whether the output has no reader any more. A command that only prints can end then.
+/// Returns `true` if standard output can no longer be written, in which case a read-only command
+/// can stop.
 pub(crate) fn is_closed() -> bool {
     OUTPUT_ERROR.get().is_some()
 }
 
-/// Fails if output was lost, for example on a full disk.
+/// Fails if any output was lost, for example because the disk is full.
 pub fn complete() -> anyhow::Result<()> {
     match OUTPUT_ERROR.get().filter(|error| error.kind() != ErrorKind::BrokenPipe) {
         Some(error) => anyhow::bail!("writing the output: {error}"),
@@ -33,17 +35,17 @@ pub fn complete() -> anyhow::Result<()> {
     }
 }
 
-/// Prints a line to standard error.
+/// Prints a sanitised line to standard error.
 pub(crate) fn aside(text: &str) {
     writeln!(io::stderr(), "{}", plain(text)).ok();
 }
 
-/// Prints a line.
+/// Prints a sanitised line to standard output.
 pub(crate) fn line(text: &str) {
     raw(&(plain(text) + "\n"));
 }
 
-/// Prints a line whose first part has a colour, given as an ANSI number.
+/// Prints `text` in the given ANSI colour code, followed by `rest` without colour.
 pub(crate) fn coloured(text: &str, rest: &str, colour: Option<&str>) {
     let (text, rest) = (plain(text), plain(rest));
     let text =
@@ -56,18 +58,18 @@ pub(crate) fn clear() {
     raw("\u{1b}[2J\u{1b}[H");
 }
 
-/// Prints several lines.
+/// Prints multi-line text, removing control characters other than newlines and tabs.
 pub(crate) fn text(text: &str) {
     raw(&(plain_lines(text.trim_end()) + "\n"));
 }
 
-/// Prints an answer of the API as JSON.
+/// Prints a value as formatted JSON.
 pub(crate) fn json(answer: &Value) {
     raw(&(json_text(answer) + "\n"));
 }
 
-/// JSON without control characters in its strings. serde_json escapes only those below U+0020, but
-/// terminals also obey U+0080 to U+009F.
+/// Formats JSON with all control characters escaped. serde_json only escapes those below U+0020,
+/// but terminals also interpret U+0080 to U+009F.
 fn json_text(value: &Value) -> String {
     let mut text = String::new();
     for c in format!("{value:#}").chars() {
@@ -86,6 +88,7 @@ pub(crate) fn table(head: &[&str], rows: &[Vec<String>]) {
         cells.chain([head[column].len()]).max().unwrap_or(0)
     };
     let widths: Vec<usize> = (0..head.len()).map(width).collect();
+
     let write = |cells: Vec<&str>| {
         let padded: Vec<String> =
             cells.iter().zip(&widths).map(|(cell, width)| format!("{cell:width$}")).collect();
@@ -97,7 +100,7 @@ pub(crate) fn table(head: &[&str], rows: &[Vec<String>]) {
     }
 }
 
-/// A row of a table, with the text of each value.
+/// Builds a table row by converting each argument to a string.
 macro_rules! row {
     ($($cell:expr),+ $(,)?) => {
         vec![$($cell.to_string()),+]
@@ -105,12 +108,12 @@ macro_rules! row {
 }
 pub(crate) use row;
 
-/// The text of a value, or an empty text.
+/// Formats `value`, or returns an empty string if it is `None`.
 pub(crate) fn optional(value: &Option<impl Display>) -> String {
     value.as_ref().map(ToString::to_string).unwrap_or_default()
 }
 
-/// Characters that change the direction of the text after them, such as U+202E.
+/// Unicode characters that change the direction of the following text, such as U+202E.
 pub(crate) const BIDI_CONTROLS: [char; 12] = [
     '\u{61c}', '\u{200e}', '\u{200f}', '\u{202a}', '\u{202b}', '\u{202c}', '\u{202d}', '\u{202e}',
     '\u{2066}', '\u{2067}', '\u{2068}', '\u{2069}',
@@ -120,12 +123,13 @@ fn is_control(c: char) -> bool {
     c.is_control() || BIDI_CONTROLS.contains(&c)
 }
 
-/// Removes control characters, so that text from targets or people cannot control the terminal.
+/// Replaces control characters with spaces, so that text from targets or users can't manipulate the
+/// terminal.
 pub(crate) fn plain(text: &str) -> String {
     text.chars().map(|c| if is_control(c) { ' ' } else { c }).collect()
 }
 
-/// The same, but keeps line feeds and tabs.
+/// Replaces control characters with spaces, except for newlines and tabs.
 pub(crate) fn plain_lines(text: &str) -> String {
     let is_removed = |c: char| is_control(c) && !matches!(c, '\n' | '\t');
     text.replace("\r\n", "\n").replace(is_removed, " ")
@@ -144,11 +148,13 @@ pub fn failure(error: &anyhow::Error) -> ExitCode {
     } else {
         writeln!(out, "hyperverge: {}", plain_lines(&format!("{error:#}"))).ok();
     }
+
     let other = if error.is::<crate::malformed::Malformed>() { 5 } else { 1 };
     ExitCode::from(known.map_or(other, code))
 }
 
-/// The errors that `detail` does not say. It usually begins with the first one.
+/// Returns the errors that `detail` doesn't already mention. It usually starts with the first
+/// error.
 fn beyond<'a>(detail: &str, errors: &'a [FieldProblem]) -> &'a [FieldProblem] {
     match errors.split_first() {
         Some((first, rest)) if detail.starts_with(first.to_string().trim()) => rest,

@@ -1,4 +1,4 @@
-//! The signed-in client, and options that several commands share.
+//! Helpers shared by commands: the signed-in client, output options and argument parsing.
 
 use crate::client::{Client, ClientError, Monitor, Page, Pages, TokenFile};
 use crate::environment::Environment;
@@ -8,13 +8,13 @@ use hyperverge_protocol::problem::FieldProblem;
 use serde::de::DeserializeOwned;
 use serde_json::{Value, json};
 
-/// The form of a command's output.
+/// Output format options.
 #[derive(Debug, Clone, Copy, clap::Args)]
 pub struct Output {
-    /// Print the answer as JSON.
+    /// Print the response as JSON.
     #[arg(long)]
     json: bool,
-    /// Form of the output.
+    /// Output format.
     #[arg(short = 'o', long = "output", value_enum, default_value_t, conflicts_with = "json")]
     form: Form,
 }
@@ -28,12 +28,12 @@ enum Form {
 }
 
 impl Output {
-    /// Whether the answer is printed for people.
+    /// Returns `true` if the output is human-readable rather than JSON or YAML.
     pub(crate) fn is_table(self) -> bool {
         self.form == Form::Table && !self.json
     }
 
-    /// Prints the answer as JSON or YAML if the user chose that. Returns whether it did.
+    /// Prints `response` and returns `true` if JSON or YAML output was requested.
     pub(crate) fn printed(self, answer: &Value) -> bool {
         match self.form {
             Form::Table if !self.json => return false,
@@ -43,7 +43,8 @@ impl Output {
         true
     }
 
-    /// Prints the answer as JSON or YAML if the user chose that, and otherwise with `for_people`.
+    /// Prints `response` as JSON or YAML if requested, and otherwise deserialises it and calls
+    /// `print_human`.
     pub(crate) fn print<T: DeserializeOwned>(
         self,
         answer: &Value,
@@ -56,12 +57,13 @@ impl Output {
     }
 }
 
-/// Reads an answer as its type.
+/// Deserialises a JSON response as `T`.
 pub(crate) fn typed<T: DeserializeOwned>(answer: &Value) -> Result<T> {
     T::deserialize(answer).context("the control plane returned an unexpected answer")
 }
 
-/// Reads an argument for the field of a request. It has the rules and errors of the control plane.
+/// Parses a command-line argument for a request field, with the same rules and error messages as
+/// the control plane.
 pub(crate) fn argument<T: DeserializeOwned>(field: &str, text: &str) -> Result<T, ClientError> {
     hyperverge_protocol::json::read(json!(text).to_string().as_bytes()).map_err(|problems| {
         let rule = problems.into_iter().next().map(|problem| problem.rule).unwrap_or_default();
@@ -70,7 +72,7 @@ pub(crate) fn argument<T: DeserializeOwned>(field: &str, text: &str) -> Result<T
     })
 }
 
-/// The same for an optional argument.
+/// Parses an optional command-line argument with `parse_argument`.
 pub(crate) fn optional_argument<T: DeserializeOwned>(
     field: &str,
     text: Option<&str>,
@@ -78,7 +80,7 @@ pub(crate) fn optional_argument<T: DeserializeOwned>(
     text.map(|text| argument(field, text)).transpose()
 }
 
-/// Formats a value as YAML, with escapes for all control characters.
+/// Formats a value as YAML, escaping all control characters.
 pub(crate) fn yaml(value: &Value) -> String {
     let write =
         |value: &Value| serde_saphyr::to_string(value).unwrap_or_else(|_| value.to_string());
@@ -86,8 +88,9 @@ pub(crate) fn yaml(value: &Value) -> String {
     if !text.contains(BIDI_CONTROLS) {
         return text;
     }
-    // The library does not escape these. U+0001 before each makes it use double quotes, which allow
-    // escapes.
+
+    // The YAML serialiser doesn't escape bidirectional controls. Prefix each with U+0001 to force a
+    // double-quoted string, then replace the pair with an escape sequence.
     let mark = |json: String, c: char| json.replace(c, &format!("\\u0001{c}"));
     let escape = |text: String, c: char| {
         text.replace(&format!("\\x01{c}"), &format!("\\u{:04x}", u32::from(c)))
@@ -98,7 +101,8 @@ pub(crate) fn yaml(value: &Value) -> String {
     }
 }
 
-/// The client with the API token in the environment, or with the stored session.
+/// Returns a client that uses the API token from the environment, falling back to the stored
+/// session.
 pub(crate) fn client() -> Result<Client> {
     let environment = Environment::read();
     match environment.token_client()? {
@@ -107,7 +111,7 @@ pub(crate) fn client() -> Result<Client> {
     }
 }
 
-/// Finds the id of a monitor by its name or id.
+/// Resolves a monitor's name or ID to its ID.
 pub(crate) async fn monitor_id(client: &Client, named: &str) -> Result<String> {
     let mut pages = Pages::of(client, "monitors");
     while let Some(monitors) = pages.next::<Page<Monitor>, Monitor>().await? {
@@ -116,11 +120,12 @@ pub(crate) async fn monitor_id(client: &Client, named: &str) -> Result<String> {
             return Ok(monitor.id.to_string());
         }
     }
-    // The id of a deleted monitor still leads to its results.
+    // Fall back to treating the argument as an ID, because a deleted monitor's results are still
+    // accessible.
     Ok(in_path(named)?.to_owned())
 }
 
-/// Returns the text if it needs no encoding in a path.
+/// Returns `id` if it is safe to use in a URL path without encoding.
 pub(crate) fn in_path(id: &str) -> Result<&str, ClientError> {
     let is_plain = |c: char| c.is_ascii_alphanumeric() || c == '-';
     if !id.is_empty() && id.chars().all(is_plain) {
@@ -129,7 +134,7 @@ pub(crate) fn in_path(id: &str) -> Result<&str, ClientError> {
     Err(not_found("that is neither an id nor a name"))
 }
 
-/// The error for a resource that does not exist.
+/// Builds an error for a resource that doesn't exist.
 pub(crate) fn not_found(detail: &str) -> ClientError {
     ClientError::Problem {
         method: reqwest::Method::GET,
@@ -141,7 +146,7 @@ pub(crate) fn not_found(detail: &str) -> ClientError {
     }
 }
 
-/// The error for fields that break rules.
+/// Builds an error for fields that failed validation.
 pub(crate) fn invalid(title: &str, detail: &str, errors: Vec<FieldProblem>) -> ClientError {
     ClientError::Problem {
         method: reqwest::Method::POST,
@@ -153,7 +158,7 @@ pub(crate) fn invalid(title: &str, detail: &str, errors: Vec<FieldProblem>) -> C
     }
 }
 
-/// Encodes `text` as the value of a query parameter.
+/// Percent-encodes `text` for use as a query parameter value.
 pub(crate) fn in_query(text: &str) -> String {
     let plain = |byte: u8| byte.is_ascii_alphanumeric() || b"-_.~".contains(&byte);
     let each = |byte: u8| match plain(byte) {
@@ -163,7 +168,7 @@ pub(crate) fn in_query(text: &str) -> String {
     text.bytes().map(each).collect()
 }
 
-/// Adds the parameters that have a value to `path`.
+/// Appends a query string to `path`, skipping parameters that are `None`.
 pub(crate) fn with_query<'a>(
     path: &str,
     parameters: impl IntoIterator<Item = (&'a str, Option<String>)>,

@@ -1,4 +1,4 @@
-//! `hyperverge status`: shows what is down.
+//! The `hyperverge status` command, which summarises monitor states and open incidents.
 
 use crate::print::{self, row};
 use crate::session::{Output, client, typed};
@@ -10,7 +10,7 @@ use std::time::Duration;
 
 const EVERY: Duration = Duration::from_secs(2);
 
-/// Options of `hyperverge status`.
+/// Arguments for `hyperverge status`.
 #[derive(Debug, clap::Args)]
 pub struct Options {
     /// Refresh every 2 seconds, until you press Ctrl-C.
@@ -20,7 +20,7 @@ pub struct Options {
     output: Output,
 }
 
-/// The counts of the board, as the control plane sent them.
+/// The dashboard's monitor counts, kept as unmodified JSON.
 #[derive(Deserialize)]
 struct RawCounts {
     counts: Value,
@@ -32,12 +32,13 @@ pub(crate) async fn run(options: Options) -> Result<()> {
     loop {
         let board: Value = match client.get("board/page?limit=1").await {
             Ok(page) => page,
-            // An older control plane has only the whole board.
+            // Older control planes only have the unpaginated endpoint.
             Err(_) => client.get("board").await?,
         };
         let incidents: Page<Value> = client.get("incidents?state=unresolved&limit=50").await?;
-        // An older control plane does not have this.
+        // Ignore errors, because older control planes don't have the coverage endpoint.
         let coverage: Option<ChannelCoverage> = client.get("channels/coverage").await.ok();
+
         if options.watch {
             print::clear();
         }
@@ -58,6 +59,7 @@ pub(crate) async fn run(options: Options) -> Result<()> {
                 print::line(&format!("Warning: {warning}"));
             }
         }
+
         if !options.watch || print::is_closed() {
             return Ok(());
         }

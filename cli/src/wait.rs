@@ -1,7 +1,6 @@
-//! Waits for a condition, with a deadline.
+//! Polls a condition until it holds or a timeout expires.
 //!
-//! A wait checks its condition again and again. If time runs out, the error says what it
-//! waited for and what it saw last.
+//! A timeout error describes the condition and the last state that was observed.
 
 use crate::client::ClientError;
 use anyhow::{Result, bail};
@@ -10,17 +9,17 @@ use std::time::Duration;
 /// How often a condition is checked.
 const POLL_EVERY: Duration = Duration::from_millis(100);
 
-/// The outcome of one check.
+/// The result of polling a condition once.
 #[derive(Debug)]
 pub enum Seen<T> {
     /// The condition is true.
     Yes(T),
-    /// The condition is not true yet. The text says what was seen instead.
+    /// The condition doesn't hold yet. The string describes the current state.
     NotYet(String),
 }
 
-/// Calls `look` until it returns `Yes`. An error ends the wait. For a temporary problem, such
-/// as a program that restarts, `look` returns `NotYet`.
+/// Calls `poll` until it returns `Ready`. Any error aborts the wait, so `poll` should return
+/// `Pending` for transient problems such as a restarting process.
 pub async fn until<T>(
     what: &str,
     within: Duration,
@@ -36,14 +35,15 @@ pub async fn until<T>(
             tokio::time::sleep(POLL_EVERY).await;
         }
     };
+
     match tokio::time::timeout(within, waiting).await {
         Ok(result) => result,
         Err(_) => bail!("timed out after {} s: {what}; last seen: {last}", within.as_secs()),
     }
 }
 
-/// Calls the API with `ask` until `judge` accepts the answer. If the control plane is
-/// unavailable for a moment, it tries again.
+/// Calls `fetch` until `evaluate` accepts the response, retrying if the control plane is
+/// temporarily unavailable.
 pub async fn until_answer<A, T>(
     what: &str,
     within: Duration,

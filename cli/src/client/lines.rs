@@ -1,4 +1,4 @@
-//! Answers that arrive line by line.
+//! Streams newline-delimited JSON responses.
 
 use super::{Client, ClientError, Patience, problem, read, retry};
 use reqwest::header::ACCEPT;
@@ -6,12 +6,12 @@ use reqwest::{Method, Response, StatusCode};
 use serde_json::Value;
 use std::time::Duration;
 
-/// The longest time of such a request. A single check may take more than a minute.
+/// Timeout for a streaming request. This is long because a single check can take over a minute.
 const LINES_TIMEOUT: Duration = Duration::from_secs(15 * 60);
 
 impl Client {
-    /// Sends a POST below `/api/v1`, and returns the last line of the answer. `each` gets every line
-    /// as it arrives. Older servers send only one.
+    /// Sends a POST request to `path`, relative to `/api/v1`. Calls `on_line` for each line of the
+    /// response as it arrives, and returns the last line. Older servers send only one line.
     pub(crate) async fn post_lines(
         &self,
         path: &str,
@@ -26,6 +26,7 @@ impl Client {
             let token = self.token(Some(&token)).await?;
             response = self.begin(&path, body, &token, patience).await?;
         }
+
         let status = response.status();
         let (mut rest, mut last) = (Vec::new(), Value::Null);
         while let Some(chunk) = response.chunk().await.map_err(|source| self.unreachable(source))? {
@@ -38,6 +39,7 @@ impl Client {
                 each(&last);
             }
         }
+
         if !status.is_success() {
             return Err(problem(Method::POST, &path, status, &rest));
         }

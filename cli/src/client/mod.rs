@@ -1,7 +1,8 @@
-//! A client of the REST API.
+//! A client for the REST API.
 //!
-//! It signs in again when the access token expires, after some minutes, and waits when the
-//! rate limit asks for it. Errors of the API (RFC 9457) become [`ClientError::Problem`], which names each wrong field.
+//! The client renews its short-lived access token automatically, and retries requests that are rate
+//! limited. API errors (RFC 9457) are returned as [`ClientError::Problem`], which lists any invalid
+//! fields.
 
 mod lines;
 mod pages;
@@ -28,17 +29,17 @@ pub(crate) use pages::Pages;
 pub(crate) use retry::Patience;
 pub use tokens::{TokenFile, Tokens};
 
-/// The longest time of a request, from connecting to the last byte.
+/// Timeout for an entire request, from connecting to reading the last byte.
 const REQUEST_TIMEOUT: Duration = Duration::from_secs(60);
-/// Characters that an error message quotes of an answer that is not JSON.
+/// Maximum number of characters from a non-JSON response to include in an error message.
 const QUOTED_CHARS: usize = 200;
-/// What released control planes say about a path that they lack.
+/// The error detail that released control planes return for an unknown path.
 const UNKNOWN_PATH: &str = "there is nothing at this path";
 
-/// A monitor, with the fields of its specification that commands use.
+/// A monitor with only the spec fields that the CLI needs.
 pub(crate) type Monitor = hyperverge_api_types::Monitor<MonitorOutline>;
 
-/// Why a request failed.
+/// An error from an API request.
 #[derive(Debug, thiserror::Error)]
 pub enum ClientError {
     #[error("{base} is not reachable")]
@@ -49,9 +50,9 @@ pub enum ClientError {
         path: String,
         status: StatusCode,
         detail: String,
-        /// The kind of problem in words.
+        /// Human-readable summary of the problem type.
         title: Option<String>,
-        /// The wrong fields, each with the rule that it breaks.
+        /// Validation errors for individual fields.
         errors: Vec<FieldProblem>,
     },
     #[error("{method} {path} returned an unexpected answer: {detail}")]
@@ -73,13 +74,13 @@ impl ClientError {
         matches!(self, Self::Problem { status, .. } if *status == StatusCode::NOT_FOUND)
     }
 
-    /// Whether the control plane lacks the path, and not only the resource that the request names.
+    /// Returns `true` if the endpoint itself doesn't exist, as opposed to the requested resource.
     pub(crate) fn is_unknown_path(&self) -> bool {
         self.is_not_found()
             && matches!(self, Self::Problem { detail, .. } if detail == UNKNOWN_PATH)
     }
 
-    /// Whether a retry may succeed, for example because the server is restarting.
+    /// Returns `true` if a retry may succeed, for example because the server is restarting.
     pub fn may_pass(&self) -> bool {
         match self {
             Self::Unreachable { .. } | Self::Incomplete => true,
@@ -92,12 +93,12 @@ impl ClientError {
     }
 }
 
-/// What a person signs in with.
+/// A user's sign-in credentials.
 #[derive(Clone, Default)]
 pub struct Login {
     pub email: String,
     pub password: String,
-    /// The code of the authenticator, if the account has a second factor.
+    /// The authenticator code, if the account uses two-factor authentication.
     pub code: Option<String>,
 }
 
@@ -107,7 +108,7 @@ impl std::fmt::Debug for Login {
     }
 }
 
-/// Calls the REST API of a control plane as one user.
+/// An authenticated client for a control plane's REST API.
 #[derive(Debug)]
 pub struct Client {
     http: reqwest::Client,
@@ -115,20 +116,20 @@ pub struct Client {
     access: Access,
 }
 
-/// How the client signs in.
+/// The client's authentication method.
 #[derive(Debug)]
 enum Access {
-    /// With a password. The mutex holds the access token.
+    /// Signs in with a password, and caches the access token in the mutex.
     Login(Login, Mutex<Option<String>>),
-    /// With the stored tokens of an earlier sign-in.
+    /// Uses the tokens stored by an earlier sign-in.
     Kept(TokenFile),
-    /// With an API token.
+    /// Uses an API token.
     Api(String),
 }
 
 impl Client {
-    /// A client that signs in to the control plane at `base` (`http://host:port`) as `login`.
-    /// It sends nothing yet. It ignores proxies that the environment names.
+    /// Creates a client for `base_url` (`http://host:port`) that signs in with `login` on first
+    /// use. Proxy environment variables are ignored.
     pub fn new(base: &str, login: Login) -> Result<Self, ClientError> {
         let http = connections(base, REQUEST_TIMEOUT)
             .map_err(|source| ClientError::Unreachable { base: base.to_owned(), source })?;
@@ -136,7 +137,7 @@ impl Client {
         Ok(Self { http, base: base.to_owned(), access })
     }
 
-    /// A client that uses the stored tokens of an earlier sign-in.
+    /// Creates a client that uses the tokens stored by an earlier sign-in.
     pub fn signed_in(file: TokenFile) -> Result<Self, ClientError> {
         let kept = read_tokens(&file)?;
         let http = connections(&kept.url, REQUEST_TIMEOUT)
@@ -144,14 +145,14 @@ impl Client {
         Ok(Self { http, base: kept.url, access: Access::Kept(file) })
     }
 
-    /// A client that uses an API token.
+    /// Creates a client that authenticates with an API token.
     pub fn with_token(base: &str, token: String) -> Result<Self, ClientError> {
         let http = connections(base, REQUEST_TIMEOUT)
             .map_err(|source| ClientError::Unreachable { base: base.to_owned(), source })?;
         Ok(Self { http, base: base.to_owned(), access: Access::Api(token) })
     }
 
-    /// The address of the control plane.
+    /// Returns the URL of the control plane.
     pub(crate) fn base(&self) -> &str {
         &self.base
     }
@@ -170,12 +171,12 @@ impl Client {
         self.send::<IgnoredAny>(Method::POST, "/auth/register", Some(&body), None).await.map(drop)
     }
 
-    /// Sends a GET below `/api/v1`.
+    /// Sends a GET request to `path`, relative to `/api/v1`.
     pub async fn get<T: DeserializeOwned>(&self, path: &str) -> Result<T, ClientError> {
         self.authenticated(Method::GET, path, None).await
     }
 
-    /// Sends a POST below `/api/v1`.
+    /// Sends a POST request to `path`, relative to `/api/v1`.
     pub async fn post<T: DeserializeOwned>(
         &self,
         path: &str,
@@ -184,7 +185,7 @@ impl Client {
         self.authenticated(Method::POST, path, Some(&json!(body))).await
     }
 
-    /// Sends a PATCH below `/api/v1`.
+    /// Sends a PATCH request to `path`, relative to `/api/v1`.
     pub async fn patch<T: DeserializeOwned>(
         &self,
         path: &str,
@@ -193,7 +194,7 @@ impl Client {
         self.authenticated(Method::PATCH, path, Some(&json!(body))).await
     }
 
-    /// Sends a PUT below `/api/v1`.
+    /// Sends a PUT request to `path`, relative to `/api/v1`.
     pub async fn put<T: DeserializeOwned>(
         &self,
         path: &str,
@@ -202,12 +203,12 @@ impl Client {
         self.authenticated(Method::PUT, path, Some(&json!(body))).await
     }
 
-    /// Sends a DELETE below `/api/v1`.
+    /// Sends a DELETE request to `path`, relative to `/api/v1`.
     pub async fn delete(&self, path: &str) -> Result<(), ClientError> {
         self.authenticated_bytes(Method::DELETE, path, None).await.map(drop)
     }
 
-    /// Creates a token for one agent in `region`, and the region if it is new.
+    /// Creates a single-use enrolment token for `region`, creating the region if necessary.
     pub async fn enrollment_token(&self, region: &str) -> Result<String, ClientError> {
         let new = NewEnrollmentToken {
             region: region.to_owned(),
@@ -219,38 +220,38 @@ impl Client {
         Ok(self.post::<CreatedEnrollmentToken>("enrollment-tokens", &new).await?.token)
     }
 
-    /// Creates a monitor and returns its id.
+    /// Creates a monitor and returns its ID.
     pub async fn create_monitor(&self, spec: &Value) -> Result<String, ClientError> {
         Ok(self.post::<Monitor>("monitors", spec).await?.id.to_string())
     }
 
-    /// Creates a channel and returns it. Only this answer has the `secret` of a webhook.
+    /// Creates a channel and returns it. A webhook's `secret` is only included in this response.
     pub async fn create_channel(&self, spec: &impl Serialize) -> Result<Value, ClientError> {
         self.post("channels", spec).await
     }
 
-    /// A monitor's verdict, and its state in each region.
+    /// Fetches a monitor's verdict and its state in each region.
     pub async fn monitor_regions(&self, monitor: &str) -> Result<MonitorRegions, ClientError> {
         self.get(&format!("monitors/{monitor}/regions")).await
     }
 
-    /// The newest incidents, including resolved ones.
+    /// Fetches the latest incidents, including resolved ones.
     pub async fn incidents(&self) -> Result<Vec<Incident>, ClientError> {
         Ok(self.get::<Page<Incident>>("incidents?limit=100").await?.items)
     }
 
-    /// All agents.
+    /// Fetches up to 100 agents.
     pub async fn agents(&self) -> Result<Vec<Agent>, ClientError> {
         Ok(self.get::<Page<Agent>>("agents?limit=100").await?.items)
     }
 
-    /// Sends a GET below `/api/v1` and returns the answer as text.
+    /// Sends a GET request to `path`, relative to `/api/v1`, and returns the body as text.
     pub async fn get_text(&self, path: &str) -> Result<String, ClientError> {
         let bytes = self.authenticated_bytes(Method::GET, path, None).await?;
         Ok(String::from_utf8_lossy(&bytes).into_owned())
     }
 
-    /// Reads a public page as text. A status page may need its `password`.
+    /// Fetches a public page as text, using `password` if it is a protected status page.
     pub async fn page(&self, path: &str, password: Option<&str>) -> Result<String, ClientError> {
         let mut request = self.http.get(format!("{}{path}", self.base));
         if password.is_some() {
@@ -287,19 +288,22 @@ impl Client {
         }
     }
 
-    /// The present access token, or a new one if there is none or it is the `expired` one.
+    /// Returns the current access token, first obtaining a new one if there is none or if it equals
+    /// `expired`.
     async fn token(&self, expired: Option<&str>) -> Result<String, ClientError> {
         let (login, held) = match &self.access {
             Access::Login(login, held) => (login, held),
             Access::Kept(file) => return self.kept_token(file, expired).await,
             Access::Api(token) => return Ok(token.clone()),
         };
+
         let mut held = held.lock().await;
         if let Some(token) = held.as_ref()
             && Some(token.as_str()) != expired
         {
             return Ok(token.clone());
         }
+
         let path = "/auth/login";
         let answer: TokenPair =
             self.send(Method::POST, path, Some(&credentials(login)), None).await?;
@@ -315,14 +319,17 @@ impl Client {
         if expired.is_none_or(|expired| kept.access_token != expired) {
             return Ok(kept.access_token);
         }
+
         let failed =
             |source| ClientError::Tokens { path: file.path().display().to_string(), source };
         let _lock = file.lock().map_err(failed)?;
-        // Another process may have refreshed the tokens while this one waited.
+        // Reread the file, because another process may have refreshed the tokens while we waited
+        // for the lock.
         let kept = read_tokens(file)?;
         if Some(kept.access_token.as_str()) != expired {
             return Ok(kept.access_token);
         }
+
         let path = "/auth/refresh";
         let body = json!(RefreshRequest { refresh_token: Some(kept.refresh_token) });
         let answer: TokenPair = self.send(Method::POST, path, Some(&body), None).await?;
@@ -416,13 +423,13 @@ fn save_tokens(
     file.save(&tokens).map_err(failed)
 }
 
-/// Connects to the control plane at `base`. Plain HTTP needs no certificate store, which
-/// a minimal container may not have.
+/// Builds an HTTP client for the control plane at `base_url`. Plain HTTP doesn't load the
+/// certificate store, which a minimal container may lack.
 pub(crate) fn connections(base: &str, timeout: Duration) -> reqwest::Result<reqwest::Client> {
     builder(base, timeout).no_proxy().build()
 }
 
-/// A client for `base`, with the trusted authorities.
+/// Returns an HTTP client builder for `base_url` that trusts any additional CAs.
 pub(crate) fn builder(base: &str, timeout: Duration) -> reqwest::ClientBuilder {
     let builder = reqwest::Client::builder().timeout(timeout);
     match TRUSTED.get() {
@@ -432,16 +439,16 @@ pub(crate) fn builder(base: &str, timeout: Duration) -> reqwest::ClientBuilder {
     }
 }
 
-/// Authorities that new connections trust in addition to those of the system.
+/// CA certificates that new clients trust in addition to the system roots.
 static TRUSTED: OnceLock<Vec<reqwest::Certificate>> = OnceLock::new();
 
-/// Trusts the authorities in a PEM file.
+/// Makes new clients trust the CA certificates in a PEM file.
 pub(crate) fn trust(file: &Path) -> anyhow::Result<()> {
     TRUSTED.set(authorities(file)?).ok();
     Ok(())
 }
 
-/// Reads the authorities in a PEM file.
+/// Reads the CA certificates from a PEM file.
 pub(crate) fn authorities(file: &Path) -> anyhow::Result<Vec<reqwest::Certificate>> {
     let name = file.display();
     let pem = std::fs::read(file).with_context(|| format!("reading the authorities in {name}"))?;
@@ -450,7 +457,8 @@ pub(crate) fn authorities(file: &Path) -> anyhow::Result<Vec<reqwest::Certificat
     Ok(authorities)
 }
 
-/// The problem that an answer describes. Other answers are quoted.
+/// Converts an error response to a `ClientError`, using an excerpt of the body if it isn't a
+/// problem document.
 fn problem(method: Method, path: &str, status: StatusCode, bytes: &[u8]) -> ClientError {
     let ProblemBody { title, detail, errors, .. } =
         serde_json::from_slice(bytes).unwrap_or_default();

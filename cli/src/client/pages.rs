@@ -1,16 +1,16 @@
-//! Reads a list page by page.
+//! Pagination for list endpoints.
 
 use super::{Client, ClientError, Page};
 use crate::session::in_query;
 use serde::de::DeserializeOwned;
 use serde_json::Value;
 
-/// The most pages that it reads of a list.
+/// Maximum number of pages to fetch from one list.
 const PAGES: usize = 500;
-/// The most items that a page has.
+/// Maximum number of items per page.
 const PAGE_ITEMS: usize = 200;
 
-/// The pages of a list that are not read yet.
+/// Fetches the pages of a list endpoint in order.
 pub(crate) struct Pages<'a> {
     client: &'a Client,
     path: &'a str,
@@ -19,12 +19,13 @@ pub(crate) struct Pages<'a> {
 }
 
 impl<'a> Pages<'a> {
-    /// The list at `path` below `/api/v1`.
+    /// Creates a paginator for `path`, relative to `/api/v1`.
     pub(crate) fn of(client: &'a Client, path: &'a str) -> Self {
         Self { client, path, cursor: None, left: PAGES }
     }
 
-    /// The items of the next page, whose answer has the type `L`. `None` after the last page.
+    /// Fetches the next page, deserialising the response as `L`. Returns `None` after the last
+    /// page.
     pub(crate) async fn next<L, T>(&mut self) -> Result<Option<Vec<T>>, ClientError>
     where
         L: DeserializeOwned + Into<Page<T>>,
@@ -32,7 +33,8 @@ impl<'a> Pages<'a> {
         self.next_of::<L, T>(PAGE_ITEMS).await
     }
 
-    /// The first `limit` items, as one page. It reads on if the control plane sends a short page.
+    /// Returns the first `limit` items as a single page, making further requests if the server
+    /// returns fewer.
     pub(crate) async fn first(mut self, limit: usize) -> Result<Page<Value>, ClientError> {
         let mut items = Vec::new();
         while let Some(page) = self.next_of::<Page<Value>, _>(limit - items.len()).await? {
@@ -51,6 +53,7 @@ impl<'a> Pages<'a> {
         if self.left == 0 {
             return Ok(None);
         }
+
         let cursor = self.cursor.as_deref().map(|cursor| format!("&cursor={}", in_query(cursor)));
         let joint = if self.path.contains('?') { '&' } else { '?' };
         let path = format!("{}{joint}limit={limit}{}", self.path, cursor.unwrap_or_default());
@@ -60,7 +63,7 @@ impl<'a> Pages<'a> {
         Ok(Some(items))
     }
 
-    /// The items of all pages.
+    /// Fetches the items from all remaining pages.
     pub(crate) async fn all<L, T>(mut self) -> Result<Vec<T>, ClientError>
     where
         L: DeserializeOwned + Into<Page<T>>,
@@ -72,7 +75,7 @@ impl<'a> Pages<'a> {
         Ok(items)
     }
 
-    /// The items of all pages, as the control plane sent them.
+    /// Fetches the items from all remaining pages as unmodified JSON.
     pub(crate) async fn raw(self) -> Result<Vec<Value>, ClientError> {
         self.all::<Page<Value>, _>().await
     }

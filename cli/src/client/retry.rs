@@ -1,28 +1,31 @@
-//! Repeats a request that the rate limit has refused. Such a request has changed nothing.
+//! Retries rate-limited requests. This is always safe, because a rate-limited request has no side
+//! effects.
 
 use reqwest::header::RETRY_AFTER;
 use reqwest::{RequestBuilder, Response, StatusCode};
 use std::time::Duration;
 
-/// How long a request waits for a rate limit.
+/// Limits how long a request waits when it is rate limited.
 #[derive(Debug, Clone, Copy)]
 pub(crate) struct Patience {
-    /// A longer `Retry-After` is an error at once.
+    /// Maximum delay before one retry. The request fails immediately if `Retry-After` is longer.
     each: Duration,
-    /// All waits of one request together.
+    /// Maximum total delay across all retries.
     total: Duration,
 }
 
 impl Patience {
-    /// A longer wait comes from another limit, such as that for wrong passwords.
+    /// Waits out the general rate limit only. Longer delays come from other limits, such as the
+    /// limit on failed sign-ins.
     pub(crate) const USUAL: Self =
         Self { each: Duration::from_secs(10), total: Duration::from_secs(60) };
-    /// Tests have a limit for each minute. A gate that gives up rolls a good version back.
+    /// Waits out the per-minute limit on test runs, because a deployment gate that gave up would
+    /// roll back a good release.
     pub(crate) const GATE: Self =
         Self { each: Duration::from_secs(60), total: Duration::from_secs(300) };
 }
 
-/// Sends a request. After a 429 it waits as long as the answer says, and sends it again.
+/// Sends a request, retrying after the `Retry-After` delay if the response is HTTP 429.
 pub(super) async fn send(request: RequestBuilder, patience: Patience) -> reqwest::Result<Response> {
     let mut waited = Duration::ZERO;
     while let Some(attempt) = request.try_clone() {
@@ -51,7 +54,8 @@ mod tests {
     use std::sync::Arc;
     use std::sync::atomic::{AtomicUsize, Ordering};
 
-    /// The last status and the number of requests, if a server refuses the first `refusals`.
+    /// Sends a request to a server that rejects the first `rejections` attempts. Returns the final
+    /// status and the number of attempts.
     async fn outcome(status: u16, retry_after: &'static str, refusals: usize) -> (u16, usize) {
         rustls::crypto::ring::default_provider().install_default().ok();
         let requests = Arc::new(AtomicUsize::new(0));
@@ -62,10 +66,11 @@ mod tests {
             let status = StatusCode::from_u16(if refuses { status } else { 200 }).unwrap();
             (status, [(RETRY_AFTER, retry_after)])
         };
+
         let listener = tokio::net::TcpListener::bind("127.0.0.1:0").await.unwrap();
         let url = format!("http://{}", listener.local_addr().unwrap());
         tokio::spawn(axum::serve(listener, Router::new().route("/", post(answer))).into_future());
-        // Without a timeout, because the paused clock would jump to it.
+        // Don't set a timeout, because the paused clock would advance straight to it.
         let client = reqwest::Client::builder().no_proxy().tls_certs_only([]).build().unwrap();
         let response = send(client.post(url).body("the body"), Patience::USUAL).await.unwrap();
         (response.status().as_u16(), requests.load(Ordering::Relaxed))

@@ -1,7 +1,7 @@
-//! Stores the tokens of a sign-in in a file that only the user can read.
+//! Stores session tokens in a file that only the current user can read.
 //!
-//! A refresh token works once, and a second use ends the session. So a process locks the
-//! file before it refreshes, and first checks whether another process has done so.
+//! A refresh token is single-use, and reusing it revokes the session. Before refreshing, a process
+//! therefore locks the file and checks whether another process has already refreshed.
 
 use rustix::fs::{FlockOperation, flock};
 use serde::{Deserialize, Serialize};
@@ -10,10 +10,10 @@ use std::io::{self, Write};
 use std::os::unix::fs::{DirBuilderExt, OpenOptionsExt};
 use std::path::{Path, PathBuf};
 
-/// What a sign-in stores.
+/// The session saved by signing in.
 #[derive(Clone, Serialize, Deserialize)]
 pub struct Tokens {
-    /// The address of the control plane.
+    /// URL of the control plane.
     pub url: String,
     pub email: String,
     pub access_token: String,
@@ -26,14 +26,15 @@ impl std::fmt::Debug for Tokens {
     }
 }
 
-/// The file with the tokens. Only the user can read it.
+/// The file that stores the session tokens, readable only by the current user.
 #[derive(Debug, Clone)]
 pub struct TokenFile {
     path: PathBuf,
 }
 
 impl TokenFile {
-    /// `$XDG_CONFIG_HOME/hyperverge/session.json`. Without the variable, it is in `~/.config`.
+    /// Uses `$XDG_CONFIG_HOME/hyperverge/session.json`, falling back to `~/.config` if the variable
+    /// is unset.
     pub fn of_user() -> io::Result<Self> {
         let set = |name| std::env::var_os(name).filter(|value| !value.is_empty());
         let config = set("XDG_CONFIG_HOME")
@@ -43,17 +44,15 @@ impl TokenFile {
         Ok(Self::at(config.join("hyperverge").join("session.json")))
     }
 
-    /// The file at `path`.
     pub fn at(path: PathBuf) -> Self {
         Self { path }
     }
 
-    /// The path of the file.
     pub fn path(&self) -> &Path {
         &self.path
     }
 
-    /// Reads the tokens. `None` if nobody is signed in.
+    /// Reads the tokens, or returns `None` if the user isn't signed in.
     pub fn load(&self) -> io::Result<Option<Tokens>> {
         match std::fs::read(&self.path) {
             Ok(bytes) => Ok(Some(serde_json::from_slice(&bytes)?)),
@@ -62,7 +61,7 @@ impl TokenFile {
         }
     }
 
-    /// Writes all of `tokens`, or changes nothing.
+    /// Writes `tokens` atomically.
     pub fn save(&self, tokens: &Tokens) -> io::Result<()> {
         if let Some(folder) = self.path.parent() {
             std::fs::DirBuilder::new().recursive(true).mode(0o700).create(folder)?;
@@ -75,7 +74,7 @@ impl TokenFile {
         std::fs::rename(&new, &self.path)
     }
 
-    /// Locks the file for changes. Dropping the answer unlocks it.
+    /// Takes an exclusive lock, which is held until the returned file is dropped.
     pub(super) fn lock(&self) -> io::Result<File> {
         let file = private(&self.path.with_extension("lock"))?;
         flock(&file, FlockOperation::LockExclusive)?;
@@ -103,6 +102,7 @@ mod tests {
             access_token: "a-long-token".into(),
             refresh_token: "r".into(),
         };
+
         file.save(&tokens).expect("saved");
         tokens.access_token = "b".into();
         file.save(&tokens).expect("saved again");

@@ -1,4 +1,5 @@
-//! `kind: Defaults` in a file `_defaults.yaml`: fields for the resources in a folder and below it.
+//! Default field values for the resources in a directory tree, declared with `kind: Defaults` in
+//! `_defaults.yaml`.
 
 use super::kind::{Kind, is_same_word};
 use anyhow::{Result, bail};
@@ -7,14 +8,14 @@ use serde_json::{Map, Value};
 use std::collections::BTreeMap;
 
 pub(super) const KIND: &str = "Defaults";
-/// The names are fixed, so that a file that is applied alone gets the same defaults.
+/// Defaults files have fixed names, so that they are also found when a single file is applied.
 pub(super) const FILES: [&str; 3] = ["_defaults.yaml", "_defaults.yml", "_defaults.json"];
-/// Fields that identify one resource.
+/// Fields that identify a resource, and so can't have a default.
 pub(super) const WITHOUT_DEFAULT: [&str; 5] = ["kind", "name", "renamed_from", "target", "url"];
-/// Objects that hold one of several choices, so that they cannot be merged.
+/// Object fields that select one of several variants, and so can't be merged.
 const CHOICES: [&str; 2] = ["auth", "quorum"];
 
-/// The default fields of each kind.
+/// Default field values for each resource kind.
 #[derive(Debug, Clone, Default)]
 pub(super) struct Defaults(BTreeMap<Kind, Map<String, Value>>);
 
@@ -23,7 +24,7 @@ pub(super) fn is_defaults(entry: &Value) -> bool {
 }
 
 impl Defaults {
-    /// Adds a document of defaults, which overrides those that were added before.
+    /// Merges in a defaults document, which takes precedence over earlier documents.
     pub(super) fn add(&mut self, entry: &Value) -> Result<()> {
         let sections = entry.as_object().into_iter().flatten();
         for (name, section) in sections.filter(|(name, _)| *name != "kind") {
@@ -49,7 +50,7 @@ impl Defaults {
     }
 }
 
-/// Adds the defaults that `fields` lacks. Null removes a default.
+/// Recursively fills in missing `fields` from `defaults`. An explicit null opts out of a default.
 fn fill(fields: &mut Map<String, Value>, defaults: &Map<String, Value>) {
     for (name, default) in defaults {
         let is_whole = CHOICES.contains(&name.as_str()) || FREE_FORM.contains(&name.as_str());

@@ -1,4 +1,4 @@
-//! Describes what changes, in colour if standard output is a terminal.
+//! Formats the changes made by `apply`, in colour if standard output is a terminal.
 
 use super::read::Resource;
 use crate::print;
@@ -6,7 +6,7 @@ use hyperverge_api_types::{AppliedChange, ApplyAction, ApplyResult, Word};
 use serde_json::Value;
 use std::io::IsTerminal;
 
-/// What happens to a resource, with its sign and its ANSI colour.
+/// The diff symbol and ANSI colour code for each action.
 const ACTIONS: [(ApplyAction, &str, &str); 4] = [
     (ApplyAction::Created, "+", "32"),
     (ApplyAction::Changed, "~", "33"),
@@ -14,7 +14,7 @@ const ACTIONS: [(ApplyAction, &str, &str); 4] = [
     (ApplyAction::Refused, "!", "31"),
 ];
 
-/// A line of a diff. That of a resource has a colour and a place.
+/// A line of diff output. A resource's heading line also has a colour and a source location.
 #[derive(Default)]
 pub(super) struct Line<'a> {
     pub(super) text: String,
@@ -25,15 +25,17 @@ pub(super) struct Line<'a> {
 pub(super) fn print(result: &ApplyResult, resources: &[Resource]) {
     let colours = std::io::stdout().is_terminal() && std::env::var_os("NO_COLOR").is_none();
     for Line { text, place, colour } in lines(result, resources) {
-        print::coloured(&text, place, colour.filter(|_| colours));
+        print::coloured(&text, place, if colours { colour } else { None });
     }
 }
 
-/// If a resource is refused, nothing else happens, so only the refused ones are listed.
+/// Formats the diff. If any resource is rejected, nothing is applied, so only the rejected
+/// resources are listed.
 pub(super) fn lines<'a>(result: &ApplyResult, resources: &'a [Resource]) -> Vec<Line<'a>> {
     let refused = count(result, ApplyAction::Refused);
     let is_listed = |item: &&AppliedChange| refused == 0 || item.action.is(ApplyAction::Refused);
     let plain = |text| Line { text, ..Line::default() };
+
     let mut lines = Vec::new();
     for item in result.items.iter().filter(is_listed) {
         let (_, sign, colour) =
@@ -44,6 +46,7 @@ pub(super) fn lines<'a>(result: &ApplyResult, resources: &'a [Resource]) -> Vec<
         lines.push(Line { text, place, colour: Some(colour) });
         lines.extend(details(item, written).iter().map(|text| plain(format!("    {text}"))));
     }
+
     lines.push(plain(match counted(result) {
         _ if refused > 0 => format!("{refused} refused, so nothing changes."),
         none if none.is_empty() => {
@@ -74,7 +77,7 @@ fn details(item: &AppliedChange, written: Option<&Resource>) -> Vec<String> {
     lines
 }
 
-/// Whether a file sets a field such as `http.method` of the API.
+/// Returns `true` if the resource file sets the given API field, such as `http.method`.
 fn has(fields: &Value, field: &str) -> bool {
     let name = if field == "kind" { "type" } else { field };
     name != "name" && fields.pointer(&format!("/{}", name.replace('.', "/"))).is_some()
@@ -84,7 +87,7 @@ fn count(result: &ApplyResult, action: ApplyAction) -> usize {
     result.items.iter().filter(|item| item.action.is(action)).count()
 }
 
-/// `2 created, 1 changed`.
+/// Summarises the changes, for example as `2 created, 1 changed`.
 pub(super) fn counted(result: &ApplyResult) -> String {
     let counts = ACTIONS.iter().map(|(action, _, _)| (count(result, *action), Word::Known(action)));
     counts

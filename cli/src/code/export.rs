@@ -1,4 +1,4 @@
-//! `hyperverge export`: writes resources as files for `apply`.
+//! The `hyperverge export` command, which writes resources in the file format used by `apply`.
 
 use super::defaults;
 use super::kind::{Kind, rename_field};
@@ -20,15 +20,15 @@ use serde_json::{Value, json};
 use std::collections::{BTreeMap, BTreeSet};
 use std::path::{Path, PathBuf};
 
-/// The fields with which a document begins.
+/// Fields that are written first in each document, in this order.
 const FIRST: [&str; 5] = ["kind", "name", "title", "type", "target"];
-/// The longest name of a file without its extension, in bytes.
+/// Maximum length of a file name, excluding the extension.
 const STEM_BYTES: usize = 200;
 
-/// Options of `hyperverge export`.
+/// Arguments for `hyperverge export`.
 #[derive(Debug, clap::Args)]
 pub struct Options {
-    /// Write a file for each resource into this folder, instead of printing all.
+    /// Write one file per resource to this directory, instead of printing to standard output.
     #[arg(long, value_name = "FOLDER")]
     into: Option<PathBuf>,
 }
@@ -41,7 +41,8 @@ pub(crate) async fn run(options: Options) -> Result<()> {
         items.sort_by(|one, other| one["name"].as_str().cmp(&other["name"].as_str()));
         match &options.into {
             Some(folder) => write(&folder.join(kind.path()), kind, items)?,
-            // The YAML has no control characters, and the spaces at its end may be part of a text.
+            // Print the YAML verbatim. It has no control characters to escape, and trailing spaces
+            // may be part of a string.
             None => items.into_iter().for_each(|item| {
                 print::raw(&format!("---\n{}", document(kind, item)));
             }),
@@ -50,22 +51,22 @@ pub(crate) async fn run(options: Options) -> Result<()> {
     Ok(())
 }
 
-/// All resources of a kind, as the API shows them.
+/// Fetches all resources of the given kind from the API.
 pub(super) async fn stored(client: &Client, kind: Kind) -> Result<Vec<Value>, ClientError> {
     let is_newer = matches!(kind, Kind::Secret | Kind::Objective | Kind::ReportSchedule);
     match Pages::of(client, kind.path()).raw().await {
-        // A released control plane lacks these kinds.
+        // Older control planes don't support these kinds.
         Err(error) if is_newer && error.is_not_found() => Ok(Vec::new()),
         items => items,
     }
 }
 
-/// Resources whose names give the same file name share the file.
+/// Writes one file per resource. Resources whose names map to the same file name share a file.
 fn write(folder: &Path, kind: Kind, items: Vec<Value>) -> Result<()> {
     let mut files: BTreeMap<String, (String, Vec<String>)> = BTreeMap::new();
     for item in items {
         let name = item["name"].as_str().unwrap_or_default().replace(['/', '\\'], "-");
-        // `apply` skips hidden files.
+        // Strip leading dots, because `apply` skips hidden files.
         let mut stem = name.trim_start_matches('.').to_owned();
         while stem.len() > STEM_BYTES {
             stem.pop();
@@ -73,6 +74,7 @@ fn write(folder: &Path, kind: Kind, items: Vec<Value>) -> Result<()> {
         let stem = if stem.is_empty() { "-".to_owned() } else { stem };
         files.entry(stem.to_lowercase()).or_insert((stem, Vec::new())).1.push(document(kind, item));
     }
+
     let mut left = earlier_files(folder);
     for (stem, documents) in files.into_values() {
         let file = folder.join(format!("{stem}.yaml"));
@@ -81,7 +83,9 @@ fn write(folder: &Path, kind: Kind, items: Vec<Value>) -> Result<()> {
             .and_then(|()| std::fs::write(&file, documents.join("---\n")))
             .with_context(|| format!("writing {}", file.display()))?;
     }
-    // People edit these folders, so only they can tell whether a file may be deleted.
+
+    // Warn about stale files instead of deleting them, because users also edit these directories by
+    // hand.
     for file in left {
         let advice = "delete it, or `apply` creates its resources again";
         print::aside(&format!("Warning: {} is not part of this export; {advice}", file.display()));
@@ -89,14 +93,14 @@ fn write(folder: &Path, kind: Kind, items: Vec<Value>) -> Result<()> {
     Ok(())
 }
 
-/// The files of a folder that an earlier export may have written.
+/// Returns the files in `dir` that a previous export may have written.
 fn earlier_files(folder: &Path) -> BTreeSet<PathBuf> {
     let files = std::fs::read_dir(folder).into_iter().flatten().flatten().map(|it| it.path());
     let yaml = files.filter(|file| file.extension().is_some_and(|end| end == "yaml"));
     yaml.filter(|file| !defaults::FILES.iter().any(|name| file.ends_with(name))).collect()
 }
 
-/// The YAML of an answer. It keeps fields that this version does not know, and `__redacted__`.
+/// Converts an API resource to YAML, preserving unknown fields and `__redacted__` markers.
 pub(super) fn document(kind: Kind, mut item: Value) -> String {
     if let Some(fields) = item.as_object_mut() {
         fields.retain(|name, value| !kind.is_read_only(name) && !value.is_null());
@@ -111,6 +115,7 @@ pub(super) fn document(kind: Kind, mut item: Value) -> String {
         Kind::Objective => remove_defaults(&mut item, normal::<ObjectiveSpec>),
         Kind::ReportSchedule => remove_defaults(&mut item, normal::<ScheduleSpec>),
     }
+
     escape(&mut item);
     rename_field(&mut item, "kind", "type");
     item["kind"] = kind.name().into();
@@ -119,7 +124,7 @@ pub(super) fn document(kind: Kind, mut item: Value) -> String {
     first.into_iter().chain(rest).map(|(name, value)| yaml(&json!({ name: value }))).collect()
 }
 
-/// The resource with all its defaults.
+/// Returns the resource with all default values filled in.
 fn normal<T: DeserializeOwned + Serialize>(resource: &Value) -> Option<Value> {
     T::deserialize(resource).ok().map(|whole| json!(whole))
 }

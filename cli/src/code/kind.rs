@@ -1,4 +1,4 @@
-//! The kinds of resources in files, and how their fields differ from those of the API.
+//! The resource kinds used in files, and the differences between file fields and API fields.
 
 use serde_json::Value;
 
@@ -57,7 +57,7 @@ impl Kind {
         Self::named(resource["kind"].as_str()?)
     }
 
-    /// The rule for a word that is no kind.
+    /// Returns the validation message for an unknown kind.
     pub(crate) fn rule() -> String {
         format!("must be one of {}", Self::ALL.map(Self::name).join(", "))
     }
@@ -75,7 +75,7 @@ impl Kind {
         }
     }
 
-    /// The path of its list in the API.
+    /// Returns the API path of this kind's list endpoint.
     pub(super) fn path(self) -> &'static str {
         match self {
             Self::Secret => "secrets",
@@ -89,12 +89,13 @@ impl Kind {
         }
     }
 
-    /// The `source` of a secret is its secret manager, which a file sets.
+    /// Returns `true` if only the control plane sets `field`. A secret's `source` is writable,
+    /// because it specifies the secret manager.
     pub(super) fn is_read_only(self, field: &str) -> bool {
         READ_ONLY.contains(&field) || (field == "source" && self != Self::Secret)
     }
 
-    /// A name as the control plane stores it.
+    /// Normalises a resource name in the same way as the control plane.
     pub(crate) fn stored_name(self, name: &str) -> String {
         match self {
             Self::Secret => name.trim().to_lowercase(),
@@ -104,13 +105,13 @@ impl Kind {
     }
 }
 
-/// Whether two words differ only in case and separators, as `StatusPage` and `status-page` do.
+/// Compares two strings ignoring case and separators, so that `StatusPage` equals `status-page`.
 pub(super) fn is_same_word(one: &str, other: &str) -> bool {
     let plain = |word: &str| word.replace(['-', '_', ' '], "").to_ascii_lowercase();
     plain(one) == plain(other)
 }
 
-/// Moves a field's value to another name. A file has `type` where the API has `kind`.
+/// Renames a field, for example to convert between `type` in files and `kind` in the API.
 pub(crate) fn rename_field(resource: &mut Value, from: &str, to: &str) {
     if let Some(fields) = resource.as_object_mut()
         && let Some(value) = fields.remove(from)

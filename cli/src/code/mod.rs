@@ -34,13 +34,13 @@ pub use sources::Command as SourcesCommand;
 pub use validate::Options as ValidateOptions;
 pub(crate) use validate::run as validate;
 
-/// Exit code of `diff` and `apply --dry-run` if something would change.
+/// Exit code of `diff` and `apply --dry-run` when there are pending changes.
 const DIFFERENT: u8 = 7;
 
 /// The files to read.
 #[derive(Debug, clap::Args)]
 struct Paths {
-    /// File or folder with YAML or JSON. `-` is standard input.
+    /// A YAML or JSON file, or a directory of such files. Use `-` for standard input.
     #[arg(short, long = "file", value_name = "PATH", required = true)]
     file: Vec<PathBuf>,
 }
@@ -50,43 +50,43 @@ struct Paths {
 struct Files {
     #[command(flatten)]
     paths: Paths,
-    /// Name for the origin of these files. The default is the name of their Git repository.
+    /// Name of the source that manages these resources. Defaults to the name of the Git repository.
     #[arg(long, value_name = "NAME")]
     source: Option<String>,
-    /// Also delete resources that came from the same source and are missing in the files.
+    /// Also delete resources from the same source that are no longer in the files.
     #[arg(long)]
     prune: bool,
-    /// Take resources that belong to another source or repository, instead of refusing them.
+    /// Take ownership of resources managed by another source or repository, instead of failing.
     #[arg(long)]
     take_over: bool,
     #[command(flatten)]
     output: Output,
 }
 
-/// Options of `hyperverge diff`.
+/// Arguments for `hyperverge diff`.
 #[derive(Debug, clap::Args)]
 pub struct DiffOptions {
     #[command(flatten)]
     files: Files,
-    /// Skip fields whose variables are unset or empty, as secrets are in a pull request.
+    /// Skip fields whose variables are unset or empty, such as secrets in a pull request build.
     #[arg(long)]
     allow_unset: bool,
 }
 
-/// Options of `hyperverge apply`.
+/// Arguments for `hyperverge apply`.
 #[derive(Debug, clap::Args)]
 pub struct ApplyOptions {
     #[command(flatten)]
     files: Files,
-    /// Only show what would change. Exits with 7 if something would.
+    /// Show the changes without applying them. Exits with code 7 if there are changes.
     #[arg(long)]
     dry_run: bool,
-    /// Apply without asking.
+    /// Apply without asking for confirmation.
     #[arg(short, long)]
     yes: bool,
 }
 
-/// Shows what would change.
+/// Prints the changes that `apply` would make.
 pub(crate) async fn diff(DiffOptions { files, allow_unset }: DiffOptions) -> Result<ExitCode> {
     let (plan, outcome) = if allow_unset {
         unset::compare(&client()?, &files).await?
@@ -99,15 +99,17 @@ pub(crate) async fn diff(DiffOptions { files, allow_unset }: DiffOptions) -> Res
     Ok(if outcome.result.items.is_empty() { ExitCode::SUCCESS } else { ExitCode::from(DIFFERENT) })
 }
 
-/// Applies the files. Without `--yes`, it shows the changes and asks first.
+/// Applies the files, first showing the changes and asking for confirmation unless `--yes` is set.
 pub(crate) async fn apply(ApplyOptions { files, dry_run, yes }: ApplyOptions) -> Result<ExitCode> {
     if dry_run {
         return diff(DiffOptions { files, allow_unset: false }).await;
     }
+
     let plan = Plan::new(&files, read::all(&files.paths.file)?)?;
     if !yes && !is_agreed(&plan, files.output).await? {
         return Ok(ExitCode::SUCCESS);
     }
+
     let outcome = plan.apply(&client()?).await?;
     let was_shown = !yes && files.output.is_table();
     if !was_shown || !outcome.result.applied {
@@ -119,7 +121,8 @@ pub(crate) async fn apply(ApplyOptions { files, dry_run, yes }: ApplyOptions) ->
     Ok(ExitCode::SUCCESS)
 }
 
-/// Shows the changes and asks. With JSON or YAML, standard output gets one document in the end.
+/// Shows the changes and asks for confirmation. With JSON or YAML output, the preview goes to
+/// standard error so that standard output contains only one document.
 async fn is_agreed(plan: &Plan, output: Output) -> Result<bool> {
     let outcome = plan.compare(&client()?).await?;
     let items = &outcome.result.items;
@@ -132,12 +135,14 @@ async fn is_agreed(plan: &Plan, output: Output) -> Result<bool> {
             print::aside(&line.text);
         }
     }
+
     if items.is_empty() {
         return Ok(false);
     }
     if !stdin.is_terminal() {
         bail!("without a terminal, --yes is needed to apply changes");
     }
+
     write!(std::io::stderr(), "Apply this? [y/N] ").ok();
     let mut typed = String::new();
     stdin.lock().read_line(&mut typed)?;

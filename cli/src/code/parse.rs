@@ -1,4 +1,5 @@
-//! Parses the YAML or JSON of one file. Where only text makes sense, `1.10` stays as it is written.
+//! Parses a YAML or JSON resource file. In string fields, values such as `1.10` are preserved
+//! verbatim instead of being parsed as numbers.
 
 use hyperverge_import::Json;
 use hyperverge_import::minimal::FREE_FORM;
@@ -7,14 +8,14 @@ use serde_json::{Map, Value};
 use serde_saphyr::Spanned;
 use std::fmt;
 
-/// The most keys and values of a file, with each use of an anchor counted in full.
+/// Maximum number of keys and values in a file, after expanding aliases.
 const NODES: usize = 4_000_000;
-/// The most documents of a file.
+/// Maximum number of YAML documents in a file.
 const DOCUMENTS: usize = 100_000;
-/// The most nested lists and objects.
+/// Maximum nesting depth of lists and objects.
 const DEPTH: usize = 128;
 
-/// Fields that hold a text.
+/// Fields that are always parsed as strings.
 const TEXTS: [&str; 10] = [
     "name",
     "renamed_from",
@@ -27,15 +28,15 @@ const TEXTS: [&str; 10] = [
     "version",
     "min_version",
 ];
-/// Fields that hold texts by name.
+/// Fields that are maps with string values.
 const TEXT_MAPS: [&str; 3] = ["labels", "headers", "metadata"];
 
-/// Each document, or each item of a document that is a list, with its line.
+/// Returns each document with its line number. A document that is a list yields one entry per item.
 pub(crate) fn entries(text: &str) -> Result<Vec<(u64, Value)>, serde_saphyr::Error> {
     let options = serde_saphyr::options! {
-        // YAML 1.1 reads the country code `no` as false.
+        // Disable YAML 1.1 booleans, which would parse the country code `no` as false.
         strict_booleans: true,
-        // The lines around an error may have secrets.
+        // Don't quote the source in errors, because nearby lines may contain secrets.
         with_snippet: false,
         alias_limits: serde_saphyr::alias_limits! { max_total_replayed_events: NODES },
         budget: serde_saphyr::budget! {
@@ -49,6 +50,7 @@ pub(crate) fn entries(text: &str) -> Result<Vec<(u64, Value)>, serde_saphyr::Err
             enforce_alias_anchor_ratio: false,
         },
     };
+
     let documents: Vec<Spanned<Node>> = serde_saphyr::from_multiple_with_options(text, options)?;
     let mut entries = Vec::new();
     for Spanned { value, referenced, .. } in documents {
@@ -62,7 +64,7 @@ pub(crate) fn entries(text: &str) -> Result<Vec<(u64, Value)>, serde_saphyr::Err
 }
 
 enum Node {
-    /// Each item with its line.
+    /// List items, each paired with its line number.
     List(Vec<(u64, Value)>),
     Other(Value),
 }

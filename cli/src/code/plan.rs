@@ -1,4 +1,4 @@
-//! Sends the resources of files to `POST /apply`, and prints its answer.
+//! Sends resources to `POST /apply` and prints the result.
 
 use super::read::{self, Resource};
 use super::{Files, diff, rules, source};
@@ -9,14 +9,15 @@ use hyperverge_api_types::{ApplyAction, ApplyRequest, ApplyResult};
 use hyperverge_protocol::problem::FieldProblem;
 use serde_json::Value;
 
-/// Resources, and how to apply them.
+/// A set of resources and the options for applying them.
 pub(super) struct Plan {
     pub(super) resources: Vec<Resource>,
-    /// Without the resources.
+    /// The request options. The `resources` field is left empty until the request is sent.
     options: ApplyRequest,
 }
 
-/// The control plane's answer. It finds the differences, because only it knows the secrets.
+/// The response to an apply request. The control plane computes the diff, because only it can
+/// compare secrets.
 pub(super) struct Outcome {
     answer: Value,
     pub(super) result: ApplyResult,
@@ -29,6 +30,7 @@ impl Plan {
             read::refuse_empty(paths)?;
         }
         resources.iter().for_each(rules::warn);
+
         let options = ApplyRequest {
             source: files.source.clone().map_or_else(|| source::name(paths), Ok)?,
             resources: Vec::new(),
@@ -67,16 +69,18 @@ impl Plan {
         Ok(Outcome { result: typed(&answer)?, answer })
     }
 
-    /// Prints the outcome, and fails if a resource is refused.
+    /// Prints the outcome, and fails if any resource was rejected.
     pub(super) fn report(&self, outcome: &Outcome, output: Output) -> Result<()> {
         if !output.printed(&outcome.answer) {
             diff::print(&outcome.result, &self.resources);
         }
+
         let mut errors = Vec::new();
         for item in outcome.result.items.iter().filter(|one| one.action.is(ApplyAction::Refused)) {
             let written = item.index.and_then(|index| self.resources.get(index));
             errors.extend(item.errors.iter().map(|error| placed(written, &item.name, error)));
         }
+
         let detail = match outcome.result.truncated {
             true => {
                 "nothing was applied; correct these fields, and run it again to see further errors"
@@ -87,15 +91,17 @@ impl Plan {
     }
 }
 
-/// A released control plane knows no `take_over`, `paths` or `repository`. No other one refuses the first.
+/// Detects an older control plane that doesn't support `take_over`, `paths` or `repository`. Newer
+/// versions never reject `take_over`.
 fn is_unknown_option(problem: &FieldProblem) -> bool {
     problem.field == "take_over"
 }
 
-/// The error of a resource, with its file and line.
+/// Prefixes a validation error with the resource's file, line and name.
 pub(super) fn placed(written: Option<&Resource>, name: &str, error: &FieldProblem) -> FieldProblem {
     let place = written.map(|one| format!("{}: ", one.place)).unwrap_or_default();
-    // `FieldProblem::new` would redact the place, which does not look like the name of a field.
+    // Avoid `FieldProblem::new`, which would redact the location because it doesn't look like a
+    // field name.
     let field = format!("{place}{name} {}", error.field).trim().to_owned();
     FieldProblem { field, rule: error.rule.clone() }
 }

@@ -1,4 +1,4 @@
-//! Reads files of resources: YAML or JSON, with one resource or several.
+//! Reads YAML and JSON files that each contain one or more resources.
 
 use super::defaults::{self, Defaults, is_defaults};
 use super::kind::Kind;
@@ -13,25 +13,26 @@ use std::io::Read;
 use std::path::{Path, PathBuf};
 
 const EXTENSIONS: [&str; 3] = ["yaml", "yml", "json"];
-/// The most files that it reads.
+/// Maximum number of files to read.
 const FILES: usize = 20_000;
-/// The largest file, in bytes.
+/// Maximum size of a resource file.
 const BYTES: u64 = 32 * 1024 * 1024;
 
-/// A resource, with its place in the files.
+/// A resource and its source location.
 #[derive(Debug)]
 pub(crate) struct Resource {
-    /// `file:line`.
+    /// Where the resource is defined, as `file:line`.
     pub(crate) place: String,
     pub(crate) fields: Value,
 }
 
-/// Reads every resource in these files and folders, sorted by file name.
+/// Reads all resources in the given files and directories, ordered by file name.
 pub(crate) fn all(paths: &[PathBuf]) -> Result<Vec<Resource>> {
     in_environment(paths, &|name| std::env::var(name).ok())?.into_iter().map(complete).collect()
 }
 
-/// The `new` resources as `apply` would read them from files in `folder`, and the secrets that are there.
+/// Resolves `new_resources` as if `apply` had read them from `dir`, and returns them along with the
+/// secrets defined there.
 pub(crate) fn as_in_folder(folder: Option<&Path>, new: Vec<Resource>) -> Result<Vec<Resource>> {
     let environment: Environment<'_> = &|name| std::env::var(name).ok();
     let defaults = folder.map_or(Ok(Defaults::default()), |it| defaults_of(it, it))?;
@@ -44,7 +45,8 @@ pub(crate) fn as_in_folder(folder: Option<&Path>, new: Vec<Resource>) -> Result<
     all.into_iter().map(complete).collect()
 }
 
-/// Refuses an empty file. A command that fails after `>` leaves one, and `--prune` would delete what it had.
+/// Fails if any file is empty. A failed command with redirected output leaves an empty file, and
+/// `--prune` would then delete that file's resources.
 pub(super) fn refuse_empty(paths: &[PathBuf]) -> Result<()> {
     let mut files = Vec::new();
     paths.iter().try_for_each(|path| find(path, &mut files, FILES))?;
@@ -81,7 +83,8 @@ fn expanded(
     Ok((Resource { place, fields }, unset))
 }
 
-/// The same, but a variable may lack a value. Pipelines leave a secret empty in a pull request.
+/// Reads all resources, allowing unset variables. Empty variables count as unset, because CI leaves
+/// secrets empty in pull requests.
 pub(super) fn with_unset(paths: &[PathBuf]) -> Result<Vec<(Resource, Vec<Unset>)>> {
     in_environment(paths, &|name| std::env::var(name).ok().filter(|value| !value.is_empty()))
 }
@@ -98,13 +101,14 @@ pub(super) fn in_environment(
         count += files.len();
         for file in files {
             let entries = entries(&file)?;
-            let folder = file.parent().filter(|_| file != Path::new("-"));
+            let folder = if file == Path::new("-") { None } else { file.parent() };
             let defaults = match folders.entry(folder.map(Path::to_owned)) {
                 Entry::Occupied(known) => known.into_mut(),
                 Entry::Vacant(new) => {
                     new.insert(folder.map_or(Ok(Defaults::default()), |it| defaults_of(it, path))?)
                 }
             };
+
             for Resource { place, fields } in entries {
                 if is_defaults(&fields) {
                     if defaults::FILES.iter().any(|name| file.ends_with(name)) {
@@ -125,12 +129,14 @@ fn find(path: &Path, files: &mut Vec<PathBuf>, most: usize) -> Result<()> {
         files.push(path.to_owned());
         return Ok(());
     }
+
     let open = || format!("reading {}", path.display());
     let mut entries = Vec::new();
     for entry in std::fs::read_dir(path).with_context(open)? {
         entries.push(entry.with_context(open)?.path());
     }
     entries.sort();
+
     for entry in entries {
         let name = entry.file_name().unwrap_or_default().to_string_lossy().into_owned();
         let kind = entry.extension().unwrap_or_default().to_string_lossy().to_lowercase();
@@ -145,8 +151,9 @@ fn find(path: &Path, files: &mut Vec<PathBuf>, most: usize) -> Result<()> {
     Ok(())
 }
 
-/// The defaults of a folder in `given`, and those of the folders above it. The search ends at the
-/// root of the repository, or else at the working directory, or else at `given`.
+/// Merges the defaults of `dir`, which was found through `input_path`, and its ancestors. The
+/// search stops at the repository root, falling back to the working directory and then to
+/// `input_path`.
 fn defaults_of(folder: &Path, given: &Path) -> Result<Defaults> {
     let base = if given.is_dir() { given } else { folder };
     let whole = Path::new(".").join(base).canonicalize().unwrap_or_else(|_| base.to_owned());
@@ -155,6 +162,7 @@ fn defaults_of(folder: &Path, given: &Path) -> Result<Defaults> {
     let folder = whole.join(folder.strip_prefix(base).unwrap_or(Path::new("")));
     let above: Vec<&Path> = folder.ancestors().take_while(|one| one.starts_with(&top)).collect();
     let files = above.iter().rev().flat_map(|folder| defaults::FILES.map(|name| folder.join(name)));
+
     let mut found = Defaults::default();
     for file in files.filter(|file| file.is_file()) {
         for entry in entries(&file)?.into_iter().filter(|entry| is_defaults(&entry.fields)) {
@@ -164,7 +172,7 @@ fn defaults_of(folder: &Path, given: &Path) -> Result<Defaults> {
     Ok(found)
 }
 
-/// The resources and defaults of a file, as they are written.
+/// Reads a file's resources and defaults, without expanding variables or applying defaults.
 fn entries(path: &Path) -> Result<Vec<Resource>> {
     let (name, mut bytes) = (path.display().to_string(), Vec::new());
     let read = match name.as_str() {
@@ -174,6 +182,7 @@ fn entries(path: &Path) -> Result<Vec<Resource>> {
     if read.with_context(|| format!("reading {name}"))? as u64 > BYTES {
         bail!(Malformed::new(name, format!("must be at most {BYTES} bytes")));
     }
+
     let text = String::from_utf8(bytes).map_err(|_| Malformed::new(&name, "must be UTF-8"))?;
     let text = text.strip_prefix('\u{feff}').unwrap_or(&text);
     let entry = |(line, fields): (u64, Value)| {
@@ -184,6 +193,7 @@ fn entries(path: &Path) -> Result<Vec<Resource>> {
         }
         Ok(Resource { place, fields })
     };
+
     let entries = parse::entries(text).map_err(|error| {
         let line = error.location().map(|at| format!(":{}", at.line())).unwrap_or_default();
         Malformed::new(format!("{name}{line}"), yaml_message(&error))

@@ -1,13 +1,14 @@
-//! The remote of a Git repository, which gives it a name and tells it from others of that name.
+//! Reads a Git repository's remote URL, which provides its name and distinguishes it from other
+//! repositories with that name.
 
 use std::path::{Path, PathBuf};
 
-/// The address of a remote.
+/// The URL of a Git remote.
 pub(super) struct Remote(String);
 
 impl Remote {
-    /// The first remote of the repository at `root`. In a linked work tree, `.git` is a file that
-    /// leads to the configuration.
+    /// Reads the first remote of the repository at `root`. Supports linked worktrees, where `.git`
+    /// is a file that points to the Git directory.
     pub(super) fn of(root: &Path) -> Option<Self> {
         let read = |path: PathBuf| std::fs::read_to_string(path).unwrap_or_default();
         let link = read(root.join(".git"));
@@ -21,21 +22,23 @@ impl Remote {
         Self(url.strip_suffix(".git").unwrap_or(url).to_owned())
     }
 
-    /// The last part of the address.
+    /// Returns the repository name, which is the last segment of the URL.
     pub(super) fn name(&self) -> Option<&str> {
         self.0.rsplit(['/', ':']).next().filter(|name| !name.is_empty())
     }
 
-    /// The path at the host, such as `shop/monitoring`. It is the same over SSH and HTTPS, and has
-    /// no credentials. The host does not count, because mirrors and SSH aliases change it.
+    /// Returns the repository path, such as `shop/monitoring`, which is the same for SSH and HTTPS
+    /// and contains no credentials. The host is omitted, because mirrors and SSH aliases change it.
     pub(super) fn path(&self) -> Option<String> {
         let (_host, path) = match self.0.split_once("://") {
             Some((_, rest)) => rest.rsplit('@').next()?.split_once('/')?,
-            // A relative path depends on where the clone is.
+            // A relative path can't identify the repository, because it depends on the clone's
+            // location.
             None if self.0.starts_with('.') => return None,
             None => self.0.split_once(':').unwrap_or(("", &self.0)),
         };
-        // Azure DevOps and Bitbucket Server add these parts for only one protocol.
+
+        // Strip segments that Azure DevOps and Bitbucket Server add for only one of SSH and HTTPS.
         let path = path.trim_start_matches('/').replace("/_git/", "/").to_lowercase();
         let rest = ["v3/", "scm/"].iter().find_map(|part| path.strip_prefix(part));
         let path = rest.filter(|rest| rest.contains('/')).unwrap_or(&path);

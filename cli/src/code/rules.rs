@@ -1,4 +1,4 @@
-//! Checks one resource with the control plane's own rules, as far as they need no database.
+//! Validates a resource offline, using those control plane rules that don't need the database.
 
 use super::kind::{Kind, rename_field};
 use super::read::Resource;
@@ -26,12 +26,12 @@ use serde::de::DeserializeOwned;
 use serde::{Deserialize, Serialize};
 use serde_json::Value;
 
-/// The errors of a resource.
+/// The validation errors for one resource.
 #[derive(Default)]
 pub(super) struct Problems {
-    /// Fields that are unknown, missing or unreadable.
+    /// Errors for fields that are unknown, missing or can't be parsed.
     pub(super) form: Vec<FieldProblem>,
-    /// The same, and values that break a rule.
+    /// The structural errors, plus errors for values that violate a rule.
     pub(super) all: Vec<FieldProblem>,
 }
 
@@ -64,7 +64,7 @@ pub(super) struct NewStatusPage {
     maintenance: MaintenanceNotice,
 }
 
-/// Prints what is valid in a monitor, but probably a mistake.
+/// Prints warnings for monitor settings that are valid but probably mistakes.
 pub(super) fn warn(Resource { place, fields }: &Resource) {
     let has_schema = || fields.to_string().contains("\"schema\"");
     if Kind::of(fields) == Some(Kind::Monitor) && has_schema() {
@@ -76,7 +76,7 @@ pub(super) fn warn(Resource { place, fields }: &Resource) {
     }
 }
 
-/// A resource as the API takes it.
+/// Converts a resource from the file format to the API's request format.
 fn document(kind: Kind, resource: &Value) -> Result<Document, FieldProblem> {
     let mut body = resource.clone();
     if let Some(fields) = body.as_object_mut() {
@@ -148,7 +148,8 @@ fn route(route: Route) -> Vec<FieldProblem> {
     Route { name: to_slug(route.name), channels: route.channels.each(to_slug), ..route }.check()
 }
 
-/// Judges a window at its own beginning, so that files stay valid when it is over.
+/// Validates a maintenance window as of its start time, so that the file stays valid after the
+/// window ends.
 fn window(window: NewMaintenanceWindow) -> Vec<FieldProblem> {
     let ends_at = Timestamp::from(window.ends_at);
     let starts_at = window.starts_at.map_or(ends_at - TimeDelta::MILLISECOND, Timestamp::from);
@@ -161,6 +162,7 @@ fn window(window: NewMaintenanceWindow) -> Vec<FieldProblem> {
         starts_at,
         ends_at,
     };
+
     let mut problems = suppression.check(starts_at);
     if let Some(mut repeats) = window.repeats {
         repeats.until = None;
@@ -169,7 +171,8 @@ fn window(window: NewMaintenanceWindow) -> Vec<FieldProblem> {
     problems
 }
 
-/// The control plane decides about `host`, because its settings say which ones are allowed.
+/// Validates a status page, except for `host`, whose allowed values depend on the control plane's
+/// settings.
 fn page(page: NewStatusPage) -> Vec<FieldProblem> {
     let NewStatusPage { logo, colour, links, embed_in, .. } = page;
     let whole = StatusPage {
@@ -181,6 +184,7 @@ fn page(page: NewStatusPage) -> Vec<FieldProblem> {
         response_times: page.response_times,
         ..StatusPage::default()
     };
+
     let mut problems = joined(name(page.name), whole.check());
     problems.extend(PasswordChange::of(page.password.as_deref(), page.remove_password, true).err());
     problems

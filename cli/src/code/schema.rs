@@ -1,4 +1,5 @@
-//! `hyperverge schema`: prints a JSON Schema, with which editors complete and check files.
+//! The `hyperverge schema` command, which prints a JSON Schema for editor completion and
+//! validation.
 
 use super::defaults;
 use super::kind::{Kind, rename_field};
@@ -8,7 +9,7 @@ use anyhow::{Context, Result};
 use serde_json::{Map, Value, json};
 
 const OPENAPI: &str = include_str!("../../../docs/openapi.json");
-/// The path of schemas in an OpenAPI document, and in a JSON Schema.
+/// The `$ref` prefixes used by OpenAPI and by JSON Schema, respectively.
 const PLACES: (&str, &str) = ("#/components/schemas/", "#/$defs/");
 
 pub(crate) fn run() -> Result<()> {
@@ -16,7 +17,8 @@ pub(crate) fn run() -> Result<()> {
     Ok(())
 }
 
-/// The schema of the request that creates a resource, and the kind's section in a file of defaults.
+/// Returns the schema name of the kind's create request, and the name of its section in a defaults
+/// file.
 fn names(kind: Kind) -> (&'static str, &'static str) {
     match kind {
         Kind::Secret => ("NewNamedSecret", "secret"),
@@ -38,13 +40,14 @@ pub(super) fn schema() -> Option<Value> {
         let kind = json!({ "type": "string", "pattern": any_spelling(&[kind]) });
         json!({ "if": { "properties": { "kind": kind }, "required": ["kind"] }, "then": then })
     };
+
     let (mut used, mut cases) = (Map::new(), Vec::new());
     let mut sections = json!({ "properties": { "kind": true }, "additionalProperties": false });
     for kind in Kind::ALL {
         let (request, section) = names(kind);
         let file = file(kind, known.get(request)?.clone())?;
         keep(&file, known, &mut used);
-        // The name `Monitor` belongs to the schema of answers.
+        // Add a suffix, because names such as `Monitor` are already used by the response schemas.
         let name = format!("{}File", kind.name());
         let mut then = reference(&name);
         then["required"] = json!(["name"]);
@@ -56,9 +59,11 @@ pub(super) fn schema() -> Option<Value> {
         sections["patternProperties"][any_spelling(&[section])] = reference(&name);
         used.insert(name, file);
     }
+
     cases.push(of_kind(defaults::KIND, sections));
     add_other_forms(&mut used)?;
     used.values_mut().for_each(widen);
+
     let kinds = [Kind::ALL.map(Kind::name).as_slice(), &[defaults::KIND]].concat();
     let kind = json!({ "type": "string", "anyOf": choices(&kinds) });
     let resource = json!({
@@ -75,7 +80,8 @@ pub(super) fn schema() -> Option<Value> {
     }))
 }
 
-/// The fields of a kind in a file. It requires none, because a file of defaults may give them.
+/// Adapts a request schema to the file format. No fields are required, because a defaults file may
+/// supply them.
 fn file(kind: Kind, mut request: Value) -> Option<Value> {
     request.as_object_mut()?.remove("required");
     let fields = &mut request["properties"];
@@ -85,6 +91,7 @@ fn file(kind: Kind, mut request: Value) -> Option<Value> {
     if kind == Kind::Monitor {
         fields["url"] = json!({ "type": "string", "description": "Another name for `target`." });
     }
+
     let ignored = json!({ "description": "Ignored in files.", "doNotSuggest": true });
     fields.as_object_mut()?.entry("source").or_insert(Value::Null);
     for (_, field) in fields.as_object_mut()?.iter_mut().filter(|it| kind.is_read_only(it.0)) {
@@ -93,9 +100,9 @@ fn file(kind: Kind, mut request: Value) -> Option<Value> {
     Some(request)
 }
 
-/// Adds what single fields accept besides their usual form.
+/// Extends the schemas of specific fields with the alternative forms that they accept.
 fn add_other_forms(used: &mut Map<String, Value>) -> Option<()> {
-    // Answers always have the `path` of a step, but a step with a `url` needs none.
+    // Responses always include a step's `path`, but a file can specify `url` instead.
     used.get_mut("FlowStep")?["required"].as_array_mut()?.retain(|field| field != "path");
     used.get_mut("Quorum")?["oneOf"].as_array_mut()?.push(json!({ "type": "integer" }));
     used.get_mut("ObjectiveTarget")?["type"] = json!(["number", "string"]);
@@ -109,13 +116,14 @@ fn add_other_forms(used: &mut Map<String, Value>) -> Option<()> {
     Some(())
 }
 
-/// Copies all schemas that `schema` refers to, directly or through others.
+/// Copies every schema that `schema` references, directly or transitively, into `definitions`.
 fn keep(schema: &Value, known: &Map<String, Value>, used: &mut Map<String, Value>) {
     let parts: Vec<&Value> = match schema {
         Value::Object(fields) => fields.values().collect(),
         Value::Array(items) => items.iter().collect(),
         _ => return,
     };
+
     let name = schema["$ref"].as_str().and_then(|path| path.strip_prefix(PLACES.1));
     if let Some((name, found)) = name.and_then(|name| known.get_key_value(name))
         && !used.contains_key(name)

@@ -1,13 +1,14 @@
-//! Finds the Git repository of files. Its name is their default source.
+//! Finds the Git repository that contains the resource files. The repository's name is the default
+//! source name.
 
 use super::remote::Remote;
 use anyhow::{Context, Result};
 use std::collections::BTreeSet;
 use std::path::{Path, PathBuf};
 
-/// The most paths that a request may name.
+/// Maximum number of paths in an apply request.
 const PATHS: usize = 100;
-/// Their bytes together.
+/// Maximum combined length of the paths in an apply request.
 const PATH_BYTES: usize = 8_192;
 
 pub(super) fn name(paths: &[PathBuf]) -> Result<String> {
@@ -18,7 +19,7 @@ pub(super) fn name(paths: &[PathBuf]) -> Result<String> {
     name.context("these files are not in a Git repository; name their source with --source NAME")
 }
 
-/// What tells the repository from another one with the same name.
+/// Returns the remote's path, which distinguishes repositories that have the same name.
 pub(super) fn remote_path(paths: &[PathBuf]) -> Option<String> {
     Remote::of(&first_repository(paths)?)?.path()
 }
@@ -27,24 +28,27 @@ fn first_repository(paths: &[PathBuf]) -> Option<PathBuf> {
     repository(paths.first().map_or(Path::new("."), PathBuf::as_path))
 }
 
-/// The root of the Git repository that holds a file or folder.
+/// Returns the root of the Git repository that contains `path`.
 pub(super) fn repository(path: &Path) -> Option<PathBuf> {
     let path = path.canonicalize().unwrap_or_else(|_| path.to_owned());
     path.ancestors().find(|folder| folder.join(".git").exists()).map(Path::to_owned)
 }
 
-/// The paths from the root of their repository, which is `.`. Folders stand for too many files.
-/// Empty if a path is in no repository.
+/// Returns the paths relative to their repository root, which is written as `.`. Paths are
+/// collapsed to their parent directories until they fit the request limits. The result is empty if
+/// any path is outside a repository.
 pub(super) fn paths(given: &[PathBuf]) -> Vec<String> {
     let within = |path: &PathBuf| {
         Some(path.canonicalize().ok()?.strip_prefix(repository(path)?).ok()?.to_owned())
     };
     let mut paths: BTreeSet<PathBuf> =
         given.iter().map(within).collect::<Option<_>>().unwrap_or_default();
+
     let bytes = |path: &PathBuf| path.to_string_lossy().len().max(1);
     while paths.len() > PATHS || paths.iter().map(bytes).sum::<usize>() > PATH_BYTES {
         paths = paths.iter().map(|path| path.parent().unwrap_or(path).to_owned()).collect();
     }
+
     let text = |path: PathBuf| match path.to_string_lossy() {
         root if root.is_empty() => ".".to_owned(),
         path => path.into_owned(),

@@ -1,4 +1,4 @@
-//! `hyperverge sources`: the origins of resources that files describe.
+//! The `hyperverge sources` commands. A source identifies the set of files that manages a resource.
 
 use crate::client::{Page, Pages};
 use crate::print::{self, row};
@@ -12,7 +12,8 @@ use serde_json::json;
 pub enum Command {
     /// List sources, and how many resources each one owns.
     List(Output),
-    /// Give all resources of a source to a new name, such as after renaming a repository.
+    /// Move all of a source's resources to a new source name, for example after renaming a
+    /// repository.
     Rename { from: String, to: String },
 }
 

@@ -1,22 +1,25 @@
-//! Widens a schema of the API to all spellings that `apply` reads.
+//! Relaxes an API schema to accept every form that `apply` accepts.
 //!
-//! The OpenAPI document describes the usual spelling. A file may also have a word in any case, a
-//! number as text, one value for a list, null for a default, and a variable for any value.
+//! The OpenAPI document only describes the canonical form. Files may also use enum values in any
+//! case, numbers as strings, a single value in place of a list, null for the default, and a
+//! variable in place of any value.
 
 use serde_json::{Map, Value, json};
 
 const VARIABLE: &str = r"\$\{";
 const NUMBER: &str = r"^\s*[-+]?[0-9.]+\s*%?\s*$";
 const BOOLEAN_WORDS: [&str; 6] = ["true", "false", "on", "off", "1", "0"];
-/// Rules for the usual spelling of a text. They refuse variables and `{{secret.NAME}}`.
+/// String constraints that must be removed, because they would reject variables and
+/// `{{secret.NAME}}`.
 const TEXT_RULES: [&str; 4] = ["pattern", "format", "minLength", "maxLength"];
 
 pub(super) fn widen(schema: &mut Value) {
     let Some(schema) = schema.as_object_mut() else { return };
-    // Wider choices overlap.
+    // Replace `oneOf` with `anyOf`, because the relaxed alternatives can overlap.
     if let Some(choices) = schema.remove("oneOf") {
         schema.insert("anyOf".to_owned(), choices);
     }
+
     for (keyword, inner) in schema.iter_mut() {
         match (keyword.as_str(), inner) {
             ("properties", Value::Object(fields)) => fields.values_mut().for_each(widen),
@@ -25,6 +28,7 @@ pub(super) fn widen(schema: &mut Value) {
             _ => {}
         }
     }
+
     if let Some(Value::Array(words)) = schema.remove("enum") {
         schema.remove("type");
         let words: Vec<&str> = words.iter().filter_map(Value::as_str).collect();
@@ -51,12 +55,14 @@ fn widen_type(schema: &mut Map<String, Value>) {
     } else {
         return;
     };
+
     schema.retain(|keyword, _| !TEXT_RULES.contains(&keyword.as_str()));
     schema.insert("type".to_owned(), types);
     schema.extend(pattern.map(|it| ("pattern".to_owned(), format!("{it}|{VARIABLE}").into())));
 }
 
-/// Editors offer the first choice, and accept the others.
+/// Returns the `anyOf` alternatives for an enum. Editors suggest only the canonical values, but
+/// accept the other forms.
 pub(super) fn choices(words: &[&str]) -> Value {
     let mut others: Vec<Value> = words.iter().filter_map(|word| word.parse().ok()).collect();
     others.push(Value::Null);
@@ -68,7 +74,7 @@ pub(super) fn choices(words: &[&str]) -> Value {
     ])
 }
 
-/// A pattern for these words in any case, with or without separators between their parts.
+/// Returns a regex that matches any of `words`, ignoring case and with optional separators.
 pub(super) fn any_spelling(words: &[&str]) -> String {
     const SEPARATOR: &str = "[-_ ]?";
     let spelt = |word: &&str| {

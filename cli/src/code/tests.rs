@@ -10,7 +10,7 @@ fn environment(name: &str) -> Option<String> {
     [("TOKEN", "a${B}"), ("EMPTY", "")].iter().find(|it| it.0 == name).map(|it| it.1.to_owned())
 }
 
-/// Writes the files into a repository, and reads `given`.
+/// Writes `files` to a temporary repository, and loads the resources at `input_path`.
 fn read(files: &[(&str, &str)], given: &str) -> Result<Vec<(Resource, Vec<Unset>)>> {
     let root = tempfile::tempdir()?;
     for (name, text) in files.iter().chain(&[(".git/config", "")]) {
@@ -148,6 +148,7 @@ fn export_begins_with_kind_and_name_and_has_no_defaults() {
     let mut expected = written;
     expected["kind"] = json!("Monitor");
     assert_eq!(fields(&text).unwrap(), [expected]);
+
     let secret = json!({ "name": "a", "hosts": ["*"], "source": "file:a", "uses": 1 });
     let read = parse::entries(&export::document(Kind::Secret, secret)).unwrap();
     assert_eq!(

@@ -1,4 +1,5 @@
-//! `diff --allow-unset`: compares files whose variables have no value, as in a pull request.
+//! Implements `diff --allow-unset`, which compares files that use unset variables, as in a pull
+//! request build.
 
 use super::Files;
 use super::export::stored;
@@ -13,10 +14,12 @@ use hyperverge_import::variables::Unset;
 use serde_json::Value;
 use std::collections::{BTreeMap, BTreeSet};
 
-/// A field with an unset variable gets its stored value, so that it shows no change.
+/// Computes the diff, substituting the stored value for each field with an unset variable so that
+/// it appears unchanged.
 pub(super) async fn compare(client: &Client, files: &Files) -> Result<(Plan, Outcome)> {
     let found = read::with_unset(&files.paths.file)?;
     warn("compared", &found);
+
     let incomplete = found.iter().filter(|(_, unset)| !unset.is_empty());
     let kinds: BTreeSet<Kind> = incomplete.filter_map(|(one, _)| Kind::of(&one.fields)).collect();
     let mut known = BTreeMap::new();
@@ -27,6 +30,7 @@ pub(super) async fn compare(client: &Client, files: &Files) -> Result<(Plan, Out
             known.insert((kind, name), resource);
         }
     }
+
     let (mut resources, mut stand_ins) = (Vec::new(), BTreeMap::new());
     for (mut resource, unset) in found {
         let present = |field: &str| {
@@ -40,14 +44,18 @@ pub(super) async fn compare(client: &Client, files: &Files) -> Result<(Plan, Out
         }
         resources.push(resource);
     }
+
     let mut plan = Plan::new(files, resources)?;
     let outcome = plan.compare(client).await?;
-    // A stored secret is refused for another host, but the pipeline will have the variable.
+
+    // Retry rejected resources with placeholders. A stored secret can't be reused for a different
+    // host, but the real pipeline will supply the variable.
     let refused = outcome.result.items.iter().filter(|item| item.action.is(ApplyAction::Refused));
     let again: Vec<_> = refused.filter_map(|item| stand_ins.remove_entry(&item.index?)).collect();
     if again.is_empty() {
         return Ok((plan, outcome));
     }
+
     for (index, fields) in again {
         plan.resources[index].fields = fields;
     }
@@ -59,14 +67,15 @@ fn keep_stored(fields: &mut Value, unset: &[Unset], stored: &Value) {
     for Unset { pointer, .. } in unset {
         match (fields.pointer_mut(pointer), stored.pointer(pointer)) {
             (Some(value), Some(stored)) if !stored.is_null() => *value = stored.clone(),
-            // No answer has the value of a secret. Without the field, it stays.
+            // The API never returns a secret's value, but omitting the field leaves the value
+            // unchanged.
             _ if pointer == "/value" => _ = fields.as_object_mut().map(|it| it.remove("value")),
             _ => {}
         }
     }
 }
 
-/// Names the variables without a value on standard error.
+/// Prints a warning that lists the unset variables to standard error.
 pub(super) fn warn(skipped: &str, found: &[(Resource, Vec<Unset>)]) {
     let unset = found.iter().flat_map(|(_, unset)| unset);
     let names: BTreeSet<&str> = unset.map(|one| one.variable.as_str()).collect();

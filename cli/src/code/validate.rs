@@ -1,4 +1,5 @@
-//! `hyperverge validate`: checks files without a control plane.
+//! The `hyperverge validate` command, which validates resource files without contacting a control
+//! plane.
 
 use super::kind::Kind;
 use super::plan::placed;
@@ -14,12 +15,12 @@ use serde::Serialize;
 use serde_json::json;
 use std::collections::BTreeMap;
 
-/// The most errors that it prints.
+/// Maximum number of errors to report.
 const ERRORS: usize = 1_000;
-/// Fields on which the rules of other fields depend.
+/// Fields that affect how other fields are validated.
 const DECISIVE: [&str; 4] = ["type", "target", "interval", "timeout"];
 
-/// Options of `hyperverge validate`.
+/// Arguments for `hyperverge validate`.
 #[derive(Debug, clap::Args)]
 pub struct Options {
     #[command(flatten)]
@@ -31,7 +32,7 @@ pub struct Options {
 #[derive(Serialize)]
 struct Report {
     valid: bool,
-    /// How many were read. A malformed file ends the reading, with 0.
+    /// Number of resources read, or 0 if a file was malformed.
     resources: usize,
     errors: Vec<FieldProblem>,
 }
@@ -51,6 +52,7 @@ pub(crate) fn run(Options { paths, output }: &Options) -> Result<()> {
             (0, vec![FieldProblem { field: format!("{place}:"), rule: cause }])
         }
     };
+
     let report = Report { valid: errors.is_empty(), resources, errors };
     let is_printed = output.printed(&json!(report));
     if !report.valid {
@@ -73,6 +75,7 @@ pub(super) fn errors(found: &[(Resource, Vec<Unset>)]) -> Vec<FieldProblem> {
             errors.push(placed(Some(resource), name, &FieldProblem::new("kind", Kind::rule())));
             continue;
         };
+
         let mut problems = problems(kind, resource, unset);
         let is_known = !name.is_empty() && unset.iter().all(|one| one.field != "name");
         let other = places.insert((kind, kind.stored_name(name)), &resource.place);
@@ -88,7 +91,7 @@ pub(super) fn errors(found: &[(Resource, Vec<Unset>)]) -> Vec<FieldProblem> {
     errors
 }
 
-/// The errors that do not come from the stand-in of an unset variable.
+/// Returns a resource's errors, excluding those caused by the placeholder for an unset variable.
 fn problems(kind: Kind, resource: &Resource, unset: &[Unset]) -> Vec<FieldProblem> {
     let is_unset = |problem: &FieldProblem| unset.iter().any(|one| is_about(problem, &one.field));
     let rules::Problems { form, all } = rules::check(kind, &resource.fields);
@@ -98,13 +101,14 @@ fn problems(kind: Kind, resource: &Resource, unset: &[Unset]) -> Vec<FieldProble
     problems
 }
 
-/// Whether an error names this field, or the list of which it is the only item.
+/// Returns `true` if the error refers to `field`, including when a single value stands for a
+/// one-item list.
 fn is_about(problem: &FieldProblem, field: &str) -> bool {
     let is_whole = problem.field == "policy.quorum" && field.starts_with(&problem.field);
     is_whole || problem.field == field || problem.field.strip_suffix("[0]") == Some(field)
 }
 
-/// A misspelt field is wrong whatever its value is.
+/// Returns `true` for an unknown-field error, which applies regardless of the field's value.
 fn is_unknown_field(problem: &FieldProblem) -> bool {
     problem.rule.starts_with("is not a known field")
 }

@@ -1,4 +1,5 @@
-//! `hyperverge people access`: what ends when a person is removed.
+//! The `hyperverge people access` command, which lists the access that removing a user would
+//! revoke.
 
 use crate::client::Client;
 use crate::print;

@@ -1,4 +1,4 @@
-//! `hyperverge agents`.
+//! The `hyperverge agents` commands.
 
 use super::resource::list_at;
 use super::{Named, Resource, act};
@@ -51,22 +51,23 @@ impl Resource for Agent {
 pub enum AgentsCommand {
     /// List agents, with their regions and last heartbeats.
     List {
-        /// Only agents in these states: enrolled, quarantined, revoked. Separate them by commas.
+        /// Filter by a comma-separated list of states: enrolled, quarantined, revoked.
         #[arg(long)]
         state: Option<String>,
-        /// Only agents of this region.
+        /// Filter by region.
         #[arg(long)]
         region: Option<String>,
         #[command(flatten)]
         output: Output,
     },
-    /// Compare the versions of the agents: what each cannot run, and what only it fails.
+    /// Compare agent versions, showing the monitors that each version can't run or that fail only
+    /// on that version.
     Versions(Output),
-    /// Move the monitors of an agent to the others of its region.
+    /// Move an agent's monitors to the other agents in its region.
     Drain(Named),
-    /// End the draining of an agent.
+    /// Stop draining an agent.
     Resume(Named),
-    /// Block the key of an agent for ever. Other agents of its region take over.
+    /// Permanently revoke an agent's key. The other agents in its region take over its monitors.
     Revoke(Named),
 }
 
@@ -91,6 +92,7 @@ async fn versions(output: Output) -> Result<()> {
         output.printed(&answer);
         return Ok(());
     }
+
     let AgentVersions { items, .. } = typed(&answer)?;
     let row = |it: &AgentVersion| {
         row![

@@ -1,4 +1,4 @@
-//! `hyperverge audit-log`.
+//! The `hyperverge audit-log` commands.
 
 use super::Newest;
 use crate::client::Page;
@@ -12,7 +12,7 @@ use serde::Deserialize;
 /// Commands for the audit log.
 #[derive(Debug, Subcommand)]
 pub enum AuditLogCommand {
-    /// List the newest changes. `-o yaml` also shows the values before and after.
+    /// List the latest changes. Use `-o yaml` to include the old and new values.
     List {
         #[command(flatten)]
         filter: Filter,
@@ -30,22 +30,22 @@ pub enum AuditLogCommand {
     },
 }
 
-/// The changes to read.
+/// Filters for audit log entries.
 #[derive(Debug, clap::Args)]
 pub struct Filter {
-    /// Only changes by this e-mail address, or by `token NAME`.
+    /// Filter by actor: an email address, or `token NAME`.
     #[arg(long)]
     actor: Option<String>,
-    /// Only changes of this kind of resource, such as monitor.
+    /// Filter by resource kind, such as monitor.
     #[arg(long)]
     kind: Option<String>,
-    /// Only changes of the resource with this name or id.
+    /// Filter by resource name or ID.
     #[arg(long, value_name = "NAME")]
     subject: Option<String>,
-    /// Only changes from this time on, RFC 3339.
+    /// Only include changes since this time, in RFC 3339 format.
     #[arg(long, alias = "from", value_name = "TIME")]
     since: Option<String>,
-    /// Only changes up to this time, RFC 3339.
+    /// Only include changes up to this time, in RFC 3339 format.
     #[arg(long, alias = "to", value_name = "TIME")]
     until: Option<String>,
 }
@@ -61,7 +61,7 @@ impl Filter {
     }
 }
 
-/// The fields of an entry that the table shows.
+/// The audit log fields shown in the table.
 #[derive(Deserialize)]
 struct AuditEntry {
     at: String,

@@ -1,4 +1,4 @@
-//! `hyperverge channels`.
+//! The `hyperverge channels` commands.
 
 use super::{Named, Resource, act, find, list};
 use crate::check::exit_code;
@@ -53,16 +53,16 @@ pub enum ChannelsCommand {
     /// Create a channel. For a webhook, print its signing secret.
     Create {
         name: String,
-        /// Kind of channel, such as email, webhook or slack.
+        /// Channel type, such as email, webhook or slack.
         #[arg(long = "type", alias = "kind", value_name = "KIND")]
         kind: String,
-        /// Any other field, such as config.to=ann@example.com or default=false.
+        /// Set any other field, such as config.to=ann@example.com or default=false.
         #[arg(long, value_name = "FIELD=VALUE")]
         set: Vec<String>,
         #[command(flatten)]
         output: Output,
     },
-    /// Change a channel.
+    /// Edit a channel.
     Edit {
         #[command(flatten)]
         named: Named,
@@ -72,35 +72,36 @@ pub enum ChannelsCommand {
         #[command(flatten)]
         output: Output,
     },
-    /// Let a disabled channel send again.
+    /// Re-enable a disabled channel.
     Enable(Named),
-    /// Stop a channel from sending. Its notifications become dead letters.
+    /// Disable a channel. Its notifications become dead letters.
     Disable(Named),
-    /// Send a test message, and print the answer of each recipient. Exits with 8 unless all accept it.
+    /// Send a test message and print the result for each recipient. Exits with code 8 unless all
+    /// accept it.
     Test {
         #[command(flatten)]
         named: Named,
         #[command(flatten)]
         output: Output,
     },
-    /// Give a webhook a new signing secret, and print it.
+    /// Generate and print a new signing secret for a webhook.
     NewSecret {
         #[command(flatten)]
         named: Named,
-        /// How long the old secret also stays valid, such as 24h.
+        /// How long the old secret remains valid, such as 24h.
         #[arg(long, value_name = "TIME")]
         keep_old: Option<String>,
     },
-    /// Delete a channel that no monitor and no route names.
+    /// Delete a channel that isn't used by any monitor or route.
     Delete(Named),
 }
 
-/// The answer to a change.
+/// The response to creating or updating a channel.
 #[derive(Deserialize)]
 struct SavedChannel {
     id: String,
     name: String,
-    /// Only a new webhook has it.
+    /// The signing secret, which is only returned when a webhook is created.
     secret: Option<String>,
 }
 
@@ -140,7 +141,8 @@ async fn path(named: &Named) -> Result<String> {
     Ok(format!("channels/{}", find::<Channel>(&client()?, &named.named).await?))
 }
 
-/// The API replaces `config` and `templates` as a whole, so a change repeats their other fields.
+/// Builds the PATCH body. The API replaces `config` and `templates` entirely, so their unchanged
+/// fields are copied from `current`.
 fn change(present: &Value, set: &[String]) -> Result<Value> {
     let mut body = json!({ "revision": present["revision"] });
     for section in ["config", "templates"] {

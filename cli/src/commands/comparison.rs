@@ -1,4 +1,4 @@
-//! `hyperverge regions compare`.
+//! The `hyperverge regions compare` command.
 
 use crate::client::Pages;
 use crate::clock;
@@ -15,21 +15,22 @@ use serde_json::json;
 const HEAD: [&str; 9] =
     ["MONITOR", "REGION", "NOW", "AVAILABLE", "P50", "P95", "P99", "CHANGE", "LAST SLOWDOWN"];
 
-/// The monitors and the range to compare.
+/// The monitors and time range to compare.
 #[derive(Debug, clap::Args)]
 pub struct Options {
-    /// Only this monitor, by name or id.
+    /// Only include this monitor, by name or ID.
     monitor: Option<String>,
-    /// Only monitors that this region checks.
+    /// Only include monitors checked from this region.
     #[arg(long)]
     region: Option<String>,
-    /// Only monitors with this label, such as team=payments. Can be repeated.
+    /// Only include monitors with this label, such as team=payments. Can be repeated.
     #[arg(long)]
     label: Vec<String>,
-    /// The start: RFC 3339, or how long ago, such as 7d. The default is a day before the end.
+    /// Start of the range, as an RFC 3339 time or a duration before now, such as 7d. Defaults to
+    /// one day before the end.
     #[arg(long, visible_alias = "from", value_name = "TIME")]
     since: Option<String>,
-    /// The end, in the same forms. The default is now.
+    /// End of the range, in the same formats as --since. Defaults to now.
     #[arg(long, visible_alias = "to", value_name = "TIME")]
     until: Option<String>,
     #[command(flatten)]
@@ -50,6 +51,7 @@ pub(super) async fn run(options: Options) -> Result<()> {
     let differences = with_query("region-differences", filters.clone());
     let range = [("from", since.map(time)), ("to", until.map(time))];
     let items = with_query("region-comparison", filters.into_iter().chain(range));
+
     let answer = json!({
         "differences": Pages::of(&client, &differences).raw().await?,
         "items": Pages::of(&client, &items).raw().await?,
@@ -64,7 +66,8 @@ pub(super) async fn run(options: Options) -> Result<()> {
     })
 }
 
-/// Turns a duration into the time that long ago. The API judges anything else.
+/// Converts a duration such as `7d` to the timestamp that long ago. Other input is passed through
+/// for the API to validate.
 fn time(text: String) -> String {
     let Ok(ago) = text.parse::<Span>() else { return text };
     Timestamp(clock::now().0.saturating_sub_unsigned(ago.as_millis()).max(0)).to_string()
@@ -72,7 +75,7 @@ fn time(text: String) -> String {
 
 fn cells(monitor: &str, figures: &RegionFigures) -> Vec<String> {
     let took = |ms: Option<f64>| optional(&ms.map(|ms| format!("{ms:.1} ms")));
-    // Rounded down, so that a failure never reads as 100 %.
+    // Round down, so that a region with any failure never shows 100%.
     let available =
         figures.availability.map(|it| format!("{:.2} %", (it * 1e4 + 1e-6).floor() / 1e2));
     let slowdown = figures.slowdowns.first().map(|it| match it.ended_at {
@@ -82,6 +85,7 @@ fn cells(monitor: &str, figures: &RegionFigures) -> Vec<String> {
         }
         None => format!("{} since {}", it.summary, utc(it.started_at.into())),
     });
+
     row![
         monitor,
         figures.region,

@@ -1,4 +1,4 @@
-//! `hyperverge corrections`.
+//! The `hyperverge corrections` commands.
 
 use super::{Named, Resource, Selected, act, list};
 use crate::print::{self, row};
@@ -7,30 +7,30 @@ use anyhow::Result;
 use hyperverge_api_types::{Correction, NewCorrection, Page};
 use hyperverge_control_core::uptime::CorrectionKind;
 
-/// Commands for corrections of uptime.
+/// Commands for uptime corrections.
 #[derive(Debug, clap::Subcommand)]
 pub enum CorrectionsCommand {
-    /// List corrections, the newest first.
+    /// List corrections, most recent first.
     List(Output),
-    /// Count a past time neither as up nor as down.
+    /// Exclude a past period from uptime calculations.
     Exclude(CorrectionOptions),
-    /// Count a past time as down.
+    /// Record a past period as downtime.
     AddOutage(CorrectionOptions),
-    /// Delete a correction, by its id or its reason.
+    /// Delete a correction, identified by its ID or its reason.
     Delete(Named),
 }
 
-/// The time and the monitors of a correction.
+/// The period and monitors that a correction applies to.
 #[derive(Debug, clap::Args)]
 pub struct CorrectionOptions {
-    /// Why. Status pages and reports show it.
+    /// The reason for the correction, shown on status pages and in reports.
     reason: String,
     #[command(flatten)]
     selected: Selected,
-    /// The start. It is UTC unless it has an offset.
+    /// Start of the period, in UTC unless an offset is given.
     #[arg(long, value_name = "TIME")]
     from: String,
-    /// The end.
+    /// End of the period.
     #[arg(long, value_name = "TIME", alias = "until")]
     to: String,
 }
@@ -43,6 +43,7 @@ impl CorrectionsCommand {
             Self::Exclude(options) => (CorrectionKind::Exclude, options),
             Self::AddOutage(options) => (CorrectionKind::Outage, options),
         };
+
         let new = NewCorrection {
             kind,
             labels: options.selected.labels()?,

@@ -1,4 +1,4 @@
-//! `hyperverge dead-letters`.
+//! The `hyperverge dead-letters` commands.
 
 use super::{Named, Resource, act, list};
 use crate::print::{self, optional, row};
@@ -35,7 +35,7 @@ pub enum DeadLettersCommand {
     Resend(Named),
     /// Resend all notifications.
     ResendAll {
-        /// Only notifications of this channel.
+        /// Only resend notifications for this channel.
         #[arg(long)]
         channel: Option<String>,
     },

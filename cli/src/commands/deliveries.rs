@@ -1,4 +1,4 @@
-//! `hyperverge deliveries`.
+//! The `hyperverge deliveries` commands.
 
 use super::{Newest, find};
 use crate::client::{Page, Pages};
@@ -12,15 +12,15 @@ use serde::Deserialize;
 /// Commands for deliveries.
 #[derive(Debug, Subcommand)]
 pub enum DeliveriesCommand {
-    /// List the newest notifications, and whether each recipient got them.
+    /// List the latest notifications and their delivery status for each recipient.
     List {
-        /// Only notifications of this channel.
+        /// Filter by channel.
         #[arg(long, value_name = "NAME")]
         channel: Option<String>,
-        /// Only notifications in this state: pending, delivered, dead, discarded or superseded.
+        /// Filter by state: pending, delivered, dead, discarded or superseded.
         #[arg(long)]
         state: Option<String>,
-        /// Only notifications from this time on, RFC 3339.
+        /// Only include notifications since this time, in RFC 3339 format.
         #[arg(long, value_name = "TIME")]
         since: Option<String>,
         #[command(flatten)]
@@ -30,7 +30,7 @@ pub enum DeliveriesCommand {
     },
 }
 
-/// The fields of a delivery that the table shows.
+/// The delivery fields shown in the table.
 #[derive(Deserialize)]
 struct Delivery {
     created_at: String,
@@ -54,11 +54,13 @@ impl DeliveriesCommand {
             Some(named) => Some(find::<Channel>(&client, &named).await?),
             None => None,
         };
+
         let filters = [("channel", channel), ("state", state), ("since", since)];
         let answer = newest.read(&client, &with_query("deliveries", filters)).await?;
         if output.printed(&answer) {
             return Ok(());
         }
+
         let channels = Pages::of(&client, "channels").all::<Page<Channel>, Channel>().await?;
         let row = |one: &Delivery| {
             let channel = channels.iter().find(|channel| channel.id.to_string() == one.channel_id);

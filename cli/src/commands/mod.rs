@@ -1,5 +1,5 @@
-//! Commands for the API's other resources. They find a resource by its name or the beginning
-//! of its id, and print lists as tables.
+//! Subcommands for the remaining API resources. Resources are selected by name or ID prefix, and
+//! lists are printed as tables.
 
 mod access;
 mod agents;
@@ -51,21 +51,21 @@ use hyperverge_control_core::notification::Labels;
 use newest::Newest;
 use resource::{act, find, list};
 
-/// A resource, by name or id.
+/// Selects a resource by name or ID.
 #[derive(Debug, clap::Args)]
 pub struct Named {
-    /// Name, id, or beginning of the id.
+    /// Name, ID or ID prefix.
     #[arg(value_name = "NAME")]
     named: String,
 }
 
-/// The monitors of an objective, a report or a correction.
+/// Selects the monitors for an SLO, a report or a correction.
 #[derive(Debug, clap::Args)]
 pub struct Selected {
-    /// Name of a monitor. Repeat it for more.
+    /// Name of a monitor to include. Can be repeated.
     #[arg(long, value_name = "NAME", value_delimiter = ',')]
     monitor: Vec<String>,
-    /// Monitors while they have this label, such as team=payments.
+    /// Include monitors for as long as they have this label, such as team=payments.
     #[arg(long, value_name = "NAME=VALUE", value_delimiter = ',')]
     label: Vec<String>,
 }
@@ -76,7 +76,7 @@ impl Selected {
     }
 }
 
-/// Reads the labels that a monitor must all have.
+/// Parses a label selector. Duplicate names are rejected, because a monitor must match every label.
 fn required_labels(pairs: &[String]) -> Result<Labels> {
     let labels = labels(pairs)?;
     if labels.len() < pairs.len() {
@@ -85,7 +85,7 @@ fn required_labels(pairs: &[String]) -> Result<Labels> {
     Ok(labels)
 }
 
-/// Reads labels such as `name=value` or `name:value`.
+/// Parses labels written as `name=value` or `name:value`.
 fn labels(pairs: &[String]) -> Result<Labels> {
     let mut labels = Labels::new();
     for pair in pairs {

@@ -1,22 +1,22 @@
-//! `--limit`, for lists that grow without end.
+//! The `--limit` option for lists that grow without bound.
 
 use crate::client::{Client, Page, Pages};
 use anyhow::Result;
 use serde_json::{Value, json};
 
-/// The largest `--limit`.
+/// Maximum value of `--limit`.
 const MOST_ITEMS: i64 = 10_000;
 
-/// How many of the newest items to read.
+/// Limits a list to its latest items.
 #[derive(Debug, Clone, Copy, clap::Args)]
 pub struct Newest {
-    /// How many to show, 1 to 10000.
+    /// Maximum number of items to show, from 1 to 10000.
     #[arg(long, default_value_t = 50, value_parser = clap::value_parser!(u16).range(1..=MOST_ITEMS))]
     limit: u16,
 }
 
 impl Newest {
-    /// The first items of the list at `path`, as one page.
+    /// Fetches up to `limit` items from the list at `path`, and returns them as a single page.
     pub(super) async fn read(self, client: &Client, path: &str) -> Result<Value> {
         let (mut pages, mut items) = (Pages::of(client, path), Vec::new());
         let limit = usize::from(self.limit);

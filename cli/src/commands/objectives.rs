@@ -1,4 +1,4 @@
-//! `hyperverge objectives`.
+//! The `hyperverge objectives` commands.
 
 use super::{Named, Resource, Selected, act, list};
 use crate::print::{self, row};
@@ -9,45 +9,46 @@ use hyperverge_control_core::objective::{ObjectiveSpec, ObjectiveStatus};
 use hyperverge_control_core::time::TimeDelta;
 use hyperverge_control_core::time_text::{elapsed, percent};
 
-/// Commands for objectives.
+/// Commands for service level objectives (SLOs).
 #[derive(Debug, clap::Subcommand)]
 pub enum ObjectivesCommand {
-    /// List objectives, the one with the least budget first.
+    /// List SLOs, starting with the smallest remaining error budget.
     List(Output),
-    /// Create an objective.
+    /// Create an SLO.
     Create(Box<ObjectiveOptions>),
-    /// Delete an objective.
+    /// Delete an SLO.
     Delete(Named),
 }
 
-/// Options of `hyperverge objectives create`.
+/// Arguments for `hyperverge objectives create`.
 #[derive(Debug, clap::Args)]
 pub struct ObjectiveOptions {
     name: String,
     #[command(flatten)]
     selected: Selected,
-    /// The percentage of time that must be good, such as 99.9.
+    /// Percentage of time that the objective must be met, such as 99.9.
     #[arg(long, value_name = "PERCENT")]
     target: String,
-    /// The longest duration of a good check, such as 300ms. Without it, only outages are bad.
+    /// Maximum acceptable response time, such as 300ms. If omitted, only outages count against the
+    /// SLO.
     #[arg(long, value_name = "DURATION")]
     latency: Option<String>,
-    /// The length of a rolling window, or `month` for the calendar month.
+    /// Length of the rolling window, or `month` for the calendar month.
     #[arg(long, default_value = "30d")]
     window: String,
-    /// The time zone of the month. The default is UTC.
+    /// Time zone that defines the calendar month. Defaults to UTC.
     #[arg(long, value_name = "ZONE", alias = "timezone")]
     time_zone: Option<String>,
-    /// Count the time in maintenance windows like any other.
+    /// Count time in maintenance windows towards the SLO.
     #[arg(long)]
     count_maintenance: bool,
-    /// A channel to notify when the budget is used too fast.
+    /// Channel to notify when the error budget is burning too fast.
     #[arg(long, value_name = "CHANNEL", value_delimiter = ',')]
     notify: Vec<String>,
-    /// Open no incident when the budget is used too fast.
+    /// Don't open an incident when the error budget is burning too fast.
     #[arg(long)]
     no_alerts: bool,
-    /// Its name in reports for customers.
+    /// Display name for customer-facing reports.
     #[arg(long)]
     title: Option<String>,
 }
@@ -65,7 +66,9 @@ impl ObjectivesCommand {
 
 async fn table() -> Result<()> {
     let mut all: Vec<Objective> = super::resource::all(&client()?).await?;
-    let left = |it: &Objective| it.state.as_ref().and_then(|it| it.budget.left).unwrap_or(0.0);
+    let left = |objective: &Objective| {
+        objective.state.as_ref().and_then(|state| state.budget.left).unwrap_or(0.0)
+    };
     all.sort_by(|one, other| left(one).total_cmp(&left(other)));
     print::table(Objective::HEAD, &Vec::from_iter(all.iter().map(Objective::row)));
     Ok(())
@@ -85,6 +88,7 @@ async fn create(options: ObjectiveOptions) -> Result<()> {
         alerts: !options.no_alerts,
         notify: options.notify,
     };
+
     let made: Objective = client()?.post(Objective::PATH, &new).await?;
     print::line(&format!("{}: created", made.name));
     Ok(())
@@ -111,6 +115,7 @@ impl Resource for Objective {
         let Some(state) = &self.state else {
             return row![self.name, target, self.window, "not calculated", "", "", ""];
         };
+
         let budget = &state.budget;
         let time = elapsed(TimeDelta::from_millis(
             ((budget.allowed_seconds - budget.bad_seconds).abs() * 1e3) as i64,
@@ -125,12 +130,14 @@ impl Resource for Objective {
             0 => state.monitors.to_string(),
             some => format!("{} ({some} without data)", state.monitors),
         };
-        // The rest of a month can still make up for it.
+
+        // A monthly SLO can be below target without being missed, because the rest of the month may
+        // make up for it.
         let is_behind = budget
             .achieved
             .is_some_and(|share| (share * 1e6).round() < (self.target * 1e4).round());
         let status = match budget.status.is(ObjectiveStatus::Met) {
-            // Version 0.3.0 says `met` then.
+            // Version 0.3.0 reports `met` even if no monitor has data.
             true if state.monitors_without_data == state.monitors => "no data now".to_owned(),
             false if budget.status.is(ObjectiveStatus::Unknown) && budget.achieved.is_some() => {
                 "no data now".to_owned()
@@ -138,6 +145,7 @@ impl Resource for Objective {
             true if is_behind => "below target so far".to_owned(),
             _ => budget.status.to_string(),
         };
+
         row![self.name, target, self.window, status, achieved, left, monitors]
     }
 }

@@ -1,4 +1,4 @@
-//! `hyperverge organisation`.
+//! The `hyperverge organisation` commands.
 
 use crate::print;
 use crate::session::client;
@@ -8,7 +8,7 @@ use hyperverge_api_types::{Organisation, OrganisationChange};
 /// Commands for your organisation.
 #[derive(Debug, clap::Subcommand)]
 pub enum OrganisationCommand {
-    /// Change its name.
+    /// Rename the organisation.
     Rename { name: String },
 }
 

@@ -1,4 +1,5 @@
-//! `hyperverge status-pages export`: writes a page as files for another host.
+//! The `hyperverge status-pages export` command, which writes a status page as static files for
+//! hosting elsewhere.
 
 use super::page_options::read_password;
 use crate::client::{Client, ClientError};
@@ -9,19 +10,20 @@ use reqwest::StatusCode;
 use std::path::{Path, PathBuf};
 use std::time::Duration;
 
-/// Endings of the files that belong to an exported page, besides `index.html`.
+/// Suffixes of the files that are exported alongside `index.html`.
 const FORMS: [&str; 4] = [".json", ".atom", ".svg", ".shields.json"];
-/// How often `--watch` writes the page again.
+/// How often `--watch` re-exports the page.
 const EVERY: Duration = Duration::from_secs(15);
 
 #[derive(Debug, clap::Args)]
 pub struct ExportOptions {
     name: String,
     folder: PathBuf,
-    /// Write the page again every 15 seconds, until you press Ctrl-C.
+    /// Re-export the page every 15 seconds until you press Ctrl-C.
     #[arg(short, long)]
     watch: bool,
-    /// A file with the password of the page, or `-` for standard input. The written files have none.
+    /// File containing the page's password, or `-` for standard input. The exported files aren't
+    /// password protected.
     #[arg(long, value_name = "FILE")]
     password_file: Option<PathBuf>,
 }
@@ -32,6 +34,7 @@ pub(super) async fn export(options: ExportOptions) -> Result<()> {
     if password.is_some() {
         print::aside("Warning: no password protects these files; the host that serves them must");
     }
+
     let client = client()?;
     std::fs::create_dir_all(&folder).with_context(|| format!("making {}", folder.display()))?;
     loop {
@@ -41,7 +44,7 @@ pub(super) async fn export(options: ExportOptions) -> Result<()> {
                 return Ok(());
             }
             Ok(()) => {}
-            // The files of the last success stay, and show their time.
+            // Keep the last successful export, which shows when it was generated.
             Err(error) if watch => print::line(&format!("{name}: {error:#}")),
             Err(error) => return Err(error),
         }
@@ -60,6 +63,7 @@ async fn write_all(
     ];
     files.extend(FORMS.map(|form| (format!("{name}{form}"), format!("{name}{form}"))));
     files.push((name.to_owned(), "index.html".to_owned()));
+
     let mut texts = Vec::new();
     for (from, to) in files {
         match client.page(&format!("/status/{from}"), password).await {
@@ -72,8 +76,9 @@ async fn write_all(
             text => texts.push((to, text?)),
         }
     }
+
     for (to, text) in texts {
-        // Renaming replaces a file at once, so that no visitor gets half of one.
+        // Replace each file with an atomic rename, so that visitors never see a partial file.
         let (draft, file) = (folder.join(format!(".{to}.new")), folder.join(&to));
         std::fs::write(&draft, text)
             .and_then(|()| std::fs::rename(&draft, &file))

@@ -1,4 +1,4 @@
-//! The options of `hyperverge status-pages edit`.
+//! Arguments for `hyperverge status-pages edit`.
 
 use crate::session::{invalid, optional_argument};
 use anyhow::{Context, Result};
@@ -11,40 +11,40 @@ use serde::Serialize;
 use std::io::{IsTerminal, Read};
 use std::path::{Path, PathBuf};
 
-/// How much of a file with a password is read, bytes.
+/// Maximum number of bytes to read from a password file.
 const PASSWORD_FILE_BYTES: u64 = 4_096;
 
 #[derive(Debug, clap::Args)]
 #[group(required = true, multiple = true)]
 pub struct PageOptions {
-    /// A PNG, JPEG, GIF, WebP or SVG file of at most 64 KiB.
+    /// Logo image: a PNG, JPEG, GIF, WebP or SVG file of up to 64 KiB.
     #[arg(long, value_name = "FILE")]
     logo: Option<String>,
-    /// The colour of the top edge and of links, such as 0a7c5a.
+    /// Accent colour for the top border and links, such as 0a7c5a.
     #[arg(long, alias = "color")]
     colour: Option<String>,
-    /// A link at the top of the page. Repeat the option for each link.
+    /// A link to show at the top of the page. Can be repeated.
     #[arg(long, value_name = "TITLE=URL")]
     link: Option<Vec<String>>,
-    /// The sites that may show the page in a frame.
+    /// Sites that are allowed to embed the page in a frame.
     #[arg(long, value_name = "SITES", value_delimiter = ',')]
     embed_in: Option<Vec<String>>,
-    /// The new name in the address of the page. The old address redirects.
+    /// New name to use in the page's URL. The old URL redirects to the new one.
     #[arg(long, value_name = "NAME")]
     rename: Option<String>,
-    /// A component without a group, with its monitors. Repeat the option for each one.
+    /// An ungrouped component and its monitors. Can be repeated.
     #[arg(long, value_name = "NAME=MONITORS")]
     component: Option<Vec<String>>,
     /// Show a region's response times under a public label. Repeat the option for each region.
     #[arg(long, value_name = "REGION=LABEL")]
     response_times: Option<Vec<String>>,
-    /// Announce repeating maintenance windows: hidden, unnamed or named.
+    /// How to announce recurring maintenance windows: hidden, unnamed or named.
     #[arg(long, value_name = "HOW")]
     maintenance: Option<String>,
-    /// A file with the password that visitors need, or `-` for standard input.
+    /// File containing the password that visitors must enter, or `-` for standard input.
     #[arg(long, value_name = "FILE")]
     password_file: Option<PathBuf>,
-    /// Show the page without a password.
+    /// Remove the page's password protection.
     #[arg(long, conflicts_with = "password_file")]
     remove_password: bool,
 }
@@ -83,11 +83,13 @@ impl PageOptions {
             let monitors = given(monitors.split(',').map(str::to_owned).collect()).collect();
             StatusPagePart { name: name.trim().to_owned(), monitors, state: PartWord::Automatic }
         };
-        // Without a label it is refused, so that no name of a region is published by mistake.
+        // Leave a missing label empty so that the API rejects it, rather than publishing an
+        // internal region name by mistake.
         let region = |text: String| {
             let (region, label) = text.split_once('=').unwrap_or((&text, ""));
             PublicRegion { region: region.to_owned(), label: label.trim().to_owned() }
         };
+
         Ok(Change {
             name: self.rename,
             parts: self.component.map(|texts| given(texts).map(part).collect()),
@@ -103,7 +105,8 @@ impl PageOptions {
     }
 }
 
-/// The first line of a file. `-` is standard input, where a terminal hides it.
+/// Reads a password from the first line of a file. `-` reads standard input, with echo disabled if
+/// it is a terminal.
 pub(super) fn read_password(path: &Path) -> Result<String> {
     let text = match path.to_str() {
         Some("-") if std::io::stdin().is_terminal() => {
@@ -121,10 +124,12 @@ fn read_logo(path: &str) -> Result<String> {
     if path.is_empty() {
         return Ok(String::new());
     }
+
     let mut image = Vec::new();
     std::fs::File::open(path)
         .and_then(|file| file.take(logo::BYTES as u64 + 1).read_to_end(&mut image))
         .with_context(|| format!("reading {path}"))?;
+
     let refused =
         |rule| invalid("Invalid", "choose another file", vec![FieldProblem::new("logo", rule)]);
     Ok(logo::url(&image).map_err(|error| refused(error.to_string()))?)

@@ -1,4 +1,4 @@
-//! `hyperverge people` and `hyperverge tokens`.
+//! The `hyperverge people` and `hyperverge tokens` commands.
 
 use super::{Named, Resource, act, find, list};
 use crate::print::{self, optional, row};
@@ -58,67 +58,68 @@ impl Resource for ApiToken {
     }
 }
 
-/// Commands for people.
+/// Commands for managing users.
 #[derive(Debug, Subcommand)]
 pub enum PeopleCommand {
-    /// List all people with their roles.
+    /// List all users and their roles.
     List(Output),
-    /// Invite a person by mail, and print the link.
+    /// Invite a user by email, and print the invitation link.
     Invite {
         email: String,
-        /// Role of the person: viewer, editor, admin or owner.
+        /// The user's role: viewer, editor, admin or owner.
         #[arg(long, default_value = "editor")]
         role: String,
     },
-    /// Change the role of a person.
+    /// Change a user's role.
     Role {
         #[command(flatten)]
         named: Named,
         /// The new role: viewer, editor, admin or owner.
         role: String,
     },
-    /// Show what ends when you remove a person.
+    /// Show the access that would be revoked by removing a user.
     Access {
         #[command(flatten)]
         named: Named,
         #[command(flatten)]
         output: Output,
     },
-    /// Remove a person. Their sessions, API tokens, invitations and enrolment tokens end at once.
+    /// Remove a user, immediately revoking their sessions, API tokens, invitations and enrolment
+    /// tokens.
     Remove(Named),
-    /// Remove the second factor of a person who lost it.
+    /// Reset two-factor authentication for a user who has lost their authenticator.
     ResetSecondFactor(Named),
-    /// Link a person to their account at the sign-in provider.
+    /// Link a user to their account at the SSO provider.
     Link {
         #[command(flatten)]
         named: Named,
-        /// The claim `sub` of that account. A refused sign-in shows it.
+        /// The `sub` claim of the SSO account, which is shown when a sign-in is rejected.
         #[arg(long, allow_hyphen_values = true)]
         subject: String,
     },
-    /// Make a linked account a local one.
+    /// Unlink a user from the SSO provider, making their account local.
     Unlink(Named),
 }
 
 /// Commands for API tokens.
 #[derive(Debug, Subcommand)]
 pub enum TokensCommand {
-    /// List all tokens with their first characters.
+    /// List all tokens and their prefixes.
     List(Output),
-    /// Create a token and print it. It is never shown again.
+    /// Create and print a token. The token is only shown once.
     Create {
-        /// What the token is for.
+        /// A name that describes the token's purpose.
         name: String,
         /// Role of the token: viewer, editor, admin or owner.
         #[arg(long, default_value = "editor")]
         role: String,
-        /// When the token expires, RFC 3339. Without it, the token is valid until you revoke it.
+        /// Expiry time, in RFC 3339 format. If omitted, the token is valid until it is revoked.
         #[arg(long, value_name = "TIME")]
         expires_at: Option<String>,
     },
-    /// Revoke a token. It stops working at once.
+    /// Revoke a token with immediate effect.
     Revoke(Named),
-    /// Make a token yours, so that it goes on when its person leaves.
+    /// Take ownership of a token, so that it keeps working after its current owner is removed.
     TakeOver(Named),
 }
 
@@ -162,7 +163,7 @@ impl PeopleCommand {
     }
 }
 
-/// Deletes a part of a person's account.
+/// Deletes one of a user's subresources, such as their second factor, and prints `message`.
 async fn delete(named: &Named, part: &str, done: &str) -> Result<()> {
     let client = client()?;
     let id = find::<Member>(&client, &named.named).await?;

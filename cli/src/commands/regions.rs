@@ -1,4 +1,4 @@
-//! `hyperverge regions`.
+//! The `hyperverge regions` commands.
 
 use super::{Named, Resource, act, comparison, find, list};
 use crate::print::{self, optional, row};
@@ -53,44 +53,45 @@ impl Resource for EnrollmentToken {
 pub enum RegionsCommand {
     /// List all regions.
     List(Output),
-    /// Say what differs between regions now, and compare them over a range.
+    /// Show current differences between regions, and compare the regions over a time range.
     Compare(comparison::Options),
-    /// Print a token that enrols agents in a region, and at a terminal a line to paste on a new
-    /// host. If the region is new, it is created.
+    /// Print a token for enrolling agents in a region, creating the region if necessary. In a
+    /// terminal, also print the install command for a new host.
     Enrol {
         /// The region's name.
         region: String,
         /// How long the token is valid, such as 1h.
         #[arg(long, default_value = "1h")]
         expires_in: String,
-        /// How many agents the token enrols. The default is 1.
+        /// Number of agents that can enrol with the token. Defaults to 1.
         #[arg(long)]
         uses: Option<i64>,
-        /// Its agents leave without an alert while the region has another. For autoscaling.
+        /// Enrol ephemeral agents for autoscaling. They can leave without an alert as long as the
+        /// region has another agent.
         #[arg(long)]
         ephemeral: bool,
-        /// Create the region as a private one, which checks only monitors that name it.
+        /// Create a private region, which only runs monitors that list it explicitly.
         #[arg(long)]
         private: bool,
-        /// Print only the line that installs and enrols an agent, instead of the token.
+        /// Print only the command that installs and enrols an agent, instead of the token.
         #[arg(long)]
         line: bool,
     },
     /// List enrolment tokens, without their secrets.
     Tokens(Output),
-    /// Delete an enrolment token. Agents that it has enrolled stay.
+    /// Delete an enrolment token. Agents that have already enrolled are unaffected.
     DeleteToken(Named),
-    /// Rename a region. Monitors that name it follow, and its history stays.
+    /// Rename a region. Monitors that refer to it are updated, and its history is preserved.
     Rename {
         #[command(flatten)]
         region: Named,
         new_name: String,
     },
-    /// Let a region check only monitors that name it.
+    /// Restrict a region to monitors that list it explicitly.
     MakePrivate(Named),
-    /// Let a region also check monitors that run in every region.
+    /// Allow a region to also run monitors that are configured for all regions.
     MakePublic(Named),
-    /// Retire a region that no agent and no monitor uses.
+    /// Retire a region that isn't used by any agent or monitor.
     Retire(Named),
 }
 
@@ -127,7 +128,8 @@ impl RegionsCommand {
     }
 }
 
-/// The line contains the token. So only a terminal gets it unasked, and never the log of a script.
+/// Prints an enrolment token. The install command also contains the token, so it is only printed on
+/// request or to a terminal, which keeps it out of script logs.
 fn print_token(made: &CreatedEnrollmentToken, wants_line: bool) -> Result<()> {
     let (line, note) = (made.install_line.as_deref(), made.install_note.as_deref());
     let is_terminal = std::io::stdout().is_terminal();
@@ -136,13 +138,17 @@ fn print_token(made: &CreatedEnrollmentToken, wants_line: bool) -> Result<()> {
         print::line(line.with_context(|| why.to_owned())?);
     } else {
         print::line(&made.token);
-        if let Some(line) = line.filter(|_| is_terminal) {
+        if is_terminal && let Some(line) = line {
             let how = "To install an agent with this token, paste this line on its host:";
             let allow = "To let it check a private network, add: --allow 10.0.0.0/8";
             ["", how, "", line, "", allow].into_iter().for_each(print::aside);
         }
     }
-    note.into_iter().filter(|_| wants_line || is_terminal).for_each(print::aside);
+    if (wants_line || is_terminal)
+        && let Some(note) = note
+    {
+        print::aside(note);
+    }
     Ok(())
 }
 

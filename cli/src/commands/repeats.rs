@@ -1,19 +1,19 @@
-//! The options with which a maintenance window repeats.
+//! Arguments for recurring maintenance windows.
 
 use crate::session::{argument, optional_argument};
 use anyhow::Result;
 use hyperverge_api_types::Repeats;
 
-// A silence has none of them.
+// Used in place of `RepeatOptions` for silences, which can't recur.
 #[derive(Debug, clap::Args)]
 pub struct Once {}
 
 #[derive(Debug, clap::Args)]
 pub struct RepeatOptions {
-    /// Repeat it every day.
+    /// Repeat the window every day.
     #[arg(long, group = "repeats", requires = "time_zone")]
     daily: bool,
-    /// Repeat it on these weekdays, such as saturday,sunday.
+    /// Repeat the window on these days of the week, such as saturday,sunday.
     #[arg(
         long,
         value_name = "DAYS",
@@ -22,7 +22,7 @@ pub struct RepeatOptions {
         requires = "time_zone"
     )]
     weekly: Vec<String>,
-    /// Repeat it on these days of each month, such as "first sunday", "last friday" or 15.
+    /// Repeat the window on these days of the month, such as "first sunday", "last friday" or 15.
     #[arg(
         long,
         value_name = "DAYS",
@@ -31,10 +31,10 @@ pub struct RepeatOptions {
         requires = "time_zone"
     )]
     monthly: Vec<String>,
-    /// The zone in which it keeps its local time, such as Europe/Berlin.
+    /// Time zone in which the window recurs at the same local time, such as Europe/Berlin.
     #[arg(long, value_name = "ZONE", requires = "repeats")]
     time_zone: Option<String>,
-    /// When it stops repeating, RFC 3339.
+    /// When to stop repeating, in RFC 3339 format.
     #[arg(long, value_name = "TIME", requires = "repeats")]
     repeat_until: Option<String>,
 }

@@ -1,47 +1,47 @@
-//! `hyperverge report`.
+//! The `hyperverge report` command.
 
 use super::Selected;
 use crate::print;
 use crate::session::{client, with_query};
 use anyhow::Result;
 
-/// What a report has, whether it is printed or mailed.
+/// Options shared by printed and emailed reports.
 #[derive(Debug, clap::Args)]
 pub struct Contents {
     #[command(flatten)]
     pub(super) selected: Selected,
-    /// The time zone of days and months, such as Europe/Berlin. The default is UTC.
+    /// Time zone that defines days and months, such as Europe/Berlin. Defaults to UTC.
     #[arg(long, value_name = "ZONE", alias = "timezone")]
     pub(super) time_zone: Option<String>,
     /// Group monitors by the values of this label.
     #[arg(long, value_name = "LABEL")]
     pub(super) group_by: Option<String>,
-    /// The heading.
+    /// Title of the report.
     #[arg(long)]
     pub(super) title: Option<String>,
-    /// Leave out targets and internal names, so that it can go to a customer.
+    /// Omit targets and internal names, so that the report can be shared with customers.
     #[arg(long)]
     pub(super) public: bool,
 }
 
-/// Options of `hyperverge report`.
+/// Arguments for `hyperverge report`.
 #[derive(Debug, clap::Args)]
 pub struct ReportOptions {
-    /// A calendar month, such as 2026-03. The default is the last one that is over.
+    /// Calendar month to report on, such as 2026-03. Defaults to the last complete month.
     #[arg(long, conflicts_with_all = ["from", "to"])]
     month: Option<String>,
-    /// The start, such as 2026-03-01.
+    /// Start of the period, such as 2026-03-01.
     #[arg(long, value_name = "TIME")]
     from: Option<String>,
-    /// The first moment that is left out, such as 2026-04-01. The default is now.
+    /// End of the period (exclusive), such as 2026-04-01. Defaults to now.
     #[arg(long, value_name = "TIME", alias = "until", requires = "from")]
     to: Option<String>,
     #[command(flatten)]
     contents: Contents,
-    /// html, csv or json.
+    /// Output format: html, csv or json.
     #[arg(long, default_value = "html")]
     format: String,
-    /// The rows of a CSV file: monitors, labels, regions, objectives, outages or corrections.
+    /// Table to output as CSV: monitors, labels, regions, objectives, outages or corrections.
     #[arg(long)]
     table: Option<String>,
 }

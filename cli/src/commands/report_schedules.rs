@@ -1,4 +1,4 @@
-//! `hyperverge report-schedules`.
+//! The `hyperverge report-schedules` commands.
 
 use super::report::Contents;
 use super::{Named, Resource, act, list};
@@ -9,24 +9,24 @@ use hyperverge_api_types::{Page, ReportMail, ReportSchedule};
 use hyperverge_control_core::calendar::CalendarUnit;
 use hyperverge_control_core::report::ScheduleSpec;
 
-/// Commands for schedules that mail reports.
+/// Commands for scheduled email reports.
 #[derive(Debug, clap::Subcommand)]
 pub enum ReportSchedulesCommand {
-    /// List schedules, with the newest mail to each recipient.
+    /// List schedules, with the status of the latest email to each recipient.
     List(Output),
     /// Create a schedule.
     Create {
         name: String,
-        /// An e-mail address. Repeat it for more.
+        /// Email address of a recipient. Can be repeated.
         #[arg(long, value_name = "ADDRESS", value_delimiter = ',', required = true)]
         to: Vec<String>,
-        /// day, week or month.
+        /// How often to send the report: day, week or month.
         #[arg(long, default_value = "month", value_parser = CalendarUnit::written)]
         every: CalendarUnit,
         #[command(flatten)]
         contents: Contents,
     },
-    /// Mail the report of the last period now.
+    /// Send the report for the last period now.
     Send(Named),
     /// Delete a schedule.
     Delete(Named),

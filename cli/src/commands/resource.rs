@@ -1,4 +1,5 @@
-//! Lists and finds resources of any kind. To add a kind, implement [`Resource`] for its answer.
+//! Generic listing and lookup of API resources. To support a new resource, implement [`Resource`]
+//! for its response type.
 
 use super::Named;
 use crate::client::{Client, Page, Pages};
@@ -8,28 +9,29 @@ use anyhow::{Result, bail};
 use serde::de::{DeserializeOwned, IgnoredAny};
 use serde_json::json;
 
-/// The shortest beginning of an id that names a resource.
+/// Minimum length of an ID prefix used to select a resource.
 const ID_CHARS: usize = 4;
 
-/// A kind of resource, as answers show it.
+/// An API resource that the CLI can list and look up.
 pub(crate) trait Resource: DeserializeOwned {
-    /// The answer that lists them.
+    /// The response type of the list endpoint.
     type List: DeserializeOwned + Into<Page<Self>>;
-    /// Its path below `/api/v1`.
+    /// Path of the list endpoint, relative to `/api/v1`.
     const PATH: &str;
-    /// Its name in errors.
+    /// Name of the resource type, as used in error messages.
     const NOUN: &str;
-    /// The headings of the cells of [`Self::row`].
+    /// Column headings for the cells returned by [`Self::row`].
     const HEAD: &[&str];
 
     fn id(&self) -> String;
 
-    /// What people call it.
+    /// Returns the name by which users refer to the resource.
     fn name(&self) -> String;
 
     fn row(&self) -> Vec<String>;
 
-    /// Whether it is revoked, expired or over. A later one may have the same name.
+    /// Returns `true` if the resource is revoked, expired or resolved, in which case a newer
+    /// resource may reuse its name.
     fn has_ended(&self) -> bool {
         false
     }
@@ -39,12 +41,12 @@ pub(super) async fn all<R: Resource>(client: &Client) -> Result<Vec<R>> {
     Ok(Pages::of(client, R::PATH).all::<R::List, R>().await?)
 }
 
-/// Prints all resources of a kind in the form that the user chose.
+/// Prints all resources of type `R` in the selected output format.
 pub(super) async fn list<R: Resource>(output: Output) -> Result<()> {
     list_at::<R>(R::PATH, output).await
 }
 
-/// The same for a path with a filter.
+/// Prints the resources listed at `path`, which may include query filters.
 pub(super) async fn list_at<R: Resource>(path: &str, output: Output) -> Result<()> {
     let client = client()?;
     let pages = Pages::of(&client, path);
@@ -57,7 +59,7 @@ pub(super) async fn list_at<R: Resource>(path: &str, output: Output) -> Result<(
     Ok(())
 }
 
-/// Finds the id of a resource by its name, its id, or the beginning of its id.
+/// Resolves a name, ID or ID prefix to the ID of a single resource.
 pub(super) async fn find<R: Resource>(client: &Client, named: &str) -> Result<String> {
     let items = all::<R>(client).await?;
     match &meant(&items, named)[..] {
@@ -71,14 +73,15 @@ pub(super) async fn find<R: Resource>(client: &Client, named: &str) -> Result<St
     }
 }
 
-/// A line with the id of a resource, and what tells it from others of its name.
+/// Formats one match of an ambiguous name, with its ID and the details that distinguish it.
 fn candidate<R: Resource>(item: &R) -> String {
     let id = item.id();
     let cells: Vec<String> = item.row().into_iter().filter(|cell| *cell != id).collect();
     format!("  {id}  {}", cells.join("  "))
 }
 
-/// The ids of the resources that `named` can mean. Those that have ended count only if there is no other.
+/// Returns the IDs of the resources that match `query`. Resources that have ended only match by
+/// name if no active resource does.
 fn meant<R: Resource>(items: &[R], named: &str) -> Vec<String> {
     let has_id = |item: &&R| item.id() == named;
     let has_name = |item: &&R| item.name().eq_ignore_ascii_case(named);
@@ -89,7 +92,8 @@ fn meant<R: Resource>(items: &[R], named: &str) -> Vec<String> {
     found.into_iter().find(|found| !found.is_empty()).unwrap_or_default()
 }
 
-/// Sends a `POST` to the path `verb` of a resource, or a `DELETE` without one. Then prints `done`.
+/// Sends `POST` to the resource's `verb` endpoint, or `DELETE` if `verb` is `None`, then prints
+/// `success_message`.
 pub(super) async fn act<R: Resource>(named: &Named, verb: Option<&str>, done: &str) -> Result<()> {
     let client = client()?;
     let path = format!("{}/{}", R::PATH, find::<R>(&client, &named.named).await?);

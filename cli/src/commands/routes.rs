@@ -1,4 +1,4 @@
-//! `hyperverge routes`.
+//! The `hyperverge routes` commands.
 
 use super::new_route::NewRouteOptions;
 use super::{Named, Resource, act, labels, list};
@@ -31,14 +31,14 @@ impl Resource for Route {
     }
 }
 
-/// Each field of an object that is not empty as `name: value`, including those that this version does not know.
+/// Formats an object's non-empty fields as `name: value`, including fields unknown to this version.
 fn fields(object: &Value) -> String {
     let fields = object.as_object().into_iter().flatten().map(|(name, value)| (name, words(value)));
     let set = fields.filter(|(_, value)| !value.is_empty());
     set.map(|(name, value)| format!("{name}: {value}")).collect::<Vec<_>>().join(", ")
 }
 
-/// A value without the punctuation of JSON: `critical warning`, `team=payments`.
+/// Formats a value without JSON punctuation, for example as `critical warning` or `team=payments`.
 fn words(value: &Value) -> String {
     match value {
         Value::Null => String::new(),
@@ -52,7 +52,7 @@ fn words(value: &Value) -> String {
     }
 }
 
-/// The [`fields`] of each object in a list.
+/// Formats each object in a list with [`format_fields`].
 fn items(list: &Value) -> String {
     list.as_array().into_iter().flatten().map(fields).collect::<Vec<_>>().join("; ")
 }
@@ -71,7 +71,7 @@ pub enum RoutesCommand {
     },
     /// Show who would be notified of an incident.
     Test {
-        /// Name of the monitor that fails.
+        /// Name of the failing monitor.
         #[arg(long)]
         monitor: Option<String>,
         /// Label of the incident, such as team=payments.
@@ -80,10 +80,10 @@ pub enum RoutesCommand {
         /// Severity of the incident: critical, warning or info.
         #[arg(long)]
         severity: Option<String>,
-        /// What the incident is about, such as region or latency. The default is monitor.
+        /// Subject of the incident, such as region or latency. Defaults to monitor.
         #[arg(long)]
         subject: Option<String>,
-        /// When the incident begins, RFC 3339. The default is now.
+        /// Start time of the incident, in RFC 3339 format. Defaults to now.
         #[arg(long, value_name = "TIME")]
         at: Option<String>,
         #[command(flatten)]
@@ -120,7 +120,7 @@ impl RoutesCommand {
     }
 }
 
-/// The channels that would get a notification, or why there are none.
+/// Lists the channels that would be notified, or explains why there are none.
 fn notified(result: &RouteTestResult) -> String {
     match result.channels.is_empty() {
         true => format!("Nobody would be notified: {}", optional(&result.why)),

@@ -1,4 +1,4 @@
-//! `hyperverge secrets`.
+//! The `hyperverge secrets` commands.
 
 use super::{Named, Resource, act, find, list};
 use crate::print::{self, optional, row};
@@ -30,7 +30,8 @@ impl Resource for Secret {
     }
 }
 
-/// Commands for named secrets. A value is never an argument, because other users can see those.
+/// Commands for named secrets. Values are never passed as arguments, which other users on the host
+/// could see.
 #[derive(Debug, Subcommand)]
 pub enum SecretsCommand {
     /// List all secrets, without their values.
@@ -45,7 +46,7 @@ pub enum SecretsCommand {
     /// Create a secret. Without --source, its value is read from standard input.
     Create {
         name: String,
-        /// Host or origin that may receive it. Repeat the option, or separate hosts by commas.
+        /// Host or origin that the secret may be sent to. Can be repeated or comma-separated.
         #[arg(
             long = "host",
             alias = "hosts",
@@ -54,18 +55,18 @@ pub enum SecretsCommand {
             required = true
         )]
         hosts: Vec<String>,
-        /// Where a secret manager keeps the value: file:/PATH, vault:PATH#KEY or aws:NAME#KEY.
+        /// Location of the value in a secret manager: file:/PATH, vault:PATH#KEY or aws:NAME#KEY.
         #[arg(long)]
         source: Option<String>,
     },
-    /// Give a secret a new value, which is read from standard input.
+    /// Replace a secret's value with one read from standard input.
     Rotate(Named),
     /// Change the hosts or the source of a secret.
     #[command(group(clap::ArgGroup::new("change").required(true).multiple(true)))]
     Set {
         #[command(flatten)]
         named: Named,
-        /// All hosts and origins that may receive it.
+        /// The complete list of hosts and origins that the secret may be sent to.
         #[arg(
             long = "host",
             alias = "hosts",
@@ -74,14 +75,14 @@ pub enum SecretsCommand {
             group = "change"
         )]
         hosts: Option<Vec<String>>,
-        /// Where a secret manager keeps the value.
+        /// Location of the value in a secret manager.
         #[arg(long, group = "change")]
         source: Option<String>,
-        /// Keep the last value, and stop reading the source.
+        /// Stop reading from the secret manager, and keep the current value.
         #[arg(long, group = "change", conflicts_with = "source")]
         no_source: bool,
     },
-    /// Delete a secret that nothing uses.
+    /// Delete an unused secret.
     Delete(Named),
 }
 
@@ -147,6 +148,6 @@ fn read_value() -> Result<String> {
     if stdin.is_terminal() {
         return crate::login::ask("Value: ");
     }
-    // The control plane refuses what is longer than its limit.
+    // Read beyond the limit, so that the control plane rejects an oversized value.
     std::io::read_to_string(stdin.take(2 * VALUE_BYTES as u64)).context("reading the value")
 }

@@ -1,4 +1,4 @@
-//! `hyperverge status-pages`: status pages for customers, and their posts.
+//! The `hyperverge status-pages` commands, which manage public status pages and their posts.
 
 use super::page_export::{ExportOptions, export};
 use super::page_options::PageOptions;
@@ -79,7 +79,7 @@ impl Resource for StatusSubscriber {
 pub enum StatusPagesCommand {
     /// List all status pages.
     List(Output),
-    /// Change a status page. An empty value removes a logo, a colour or a list.
+    /// Edit a status page. Pass an empty value to clear the logo, the colour or a list.
     Edit {
         #[command(flatten)]
         named: Named,
@@ -90,9 +90,9 @@ pub enum StatusPagesCommand {
     Posts(Output),
     /// List the subscribers of all status pages.
     Subscribers(Output),
-    /// End the subscription of an address.
+    /// Remove a subscriber.
     Unsubscribe(Named),
-    /// Write a post about an incident or planned work.
+    /// Publish a post about an incident or scheduled maintenance.
     Post {
         /// Name of the status page.
         page: String,
@@ -101,13 +101,14 @@ pub enum StatusPagesCommand {
         /// Affected component of the page.
         #[arg(long, visible_alias = "component")]
         part: Option<Vec<String>>,
-        /// Take the start and the affected components from this incident.
+        /// Copy the start time and affected components from this incident.
         #[arg(long, value_name = "ID", conflicts_with = "from")]
         incident: Option<String>,
-        /// When planned work begins, RFC 3339. Without it, the post is about an incident.
+        /// Start of the scheduled maintenance, in RFC 3339 format. If omitted, the post describes
+        /// an incident.
         #[arg(long, value_name = "TIME", requires = "until")]
         from: Option<String>,
-        /// When planned work ends, RFC 3339.
+        /// End of the scheduled maintenance, in RFC 3339 format.
         #[arg(long, value_name = "TIME", requires = "from")]
         until: Option<String>,
     },
@@ -120,14 +121,15 @@ pub enum StatusPagesCommand {
         #[arg(long)]
         state: String,
     },
-    /// Cancel planned work, and notify subscribers.
+    /// Cancel scheduled maintenance and notify subscribers.
     Cancel {
         #[command(flatten)]
         named: Named,
         #[arg(default_value = "This work will not take place.")]
         text: String,
     },
-    /// Write a status page as files for another host, which works while the control plane is down.
+    /// Export a status page as static files, so that another host can serve it while the control
+    /// plane is down.
     Export(ExportOptions),
     /// Delete a status page and its posts.
     Delete(Named),

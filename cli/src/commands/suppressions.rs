@@ -1,4 +1,4 @@
-//! `hyperverge silences` and `hyperverge maintenance`.
+//! The `hyperverge silences` and `hyperverge maintenance` commands.
 
 use super::{Named, Once, RepeatOptions, Resource, act, labels, list};
 use crate::clock;
@@ -68,31 +68,31 @@ impl Resource for MaintenanceWindow {
 /// Commands for silences and for maintenance windows.
 #[derive(Debug, Subcommand)]
 pub enum SuppressionsCommand<O: clap::Args> {
-    /// List active, future and ended ones.
+    /// List active, scheduled and expired entries.
     List(Output),
-    /// Suppress notifications for a time.
+    /// Suppress notifications for a period of time.
     Create {
-        /// The reason, which others see.
+        /// The reason, which is shown to other users.
         text: String,
-        /// Name of a monitor. `*` means every monitor.
+        /// Name of a monitor, or `*` for all monitors.
         #[arg(long)]
         monitor: Vec<String>,
-        /// Monitors with this label, such as team=payments.
+        /// Match monitors with this label, such as team=payments.
         #[arg(long, value_name = "NAME=VALUE")]
         label: Vec<String>,
-        /// Start, RFC 3339. The default is now.
+        /// Start time, in RFC 3339 format. Defaults to now.
         #[arg(long, value_name = "TIME")]
         from: Option<String>,
-        /// End, RFC 3339.
+        /// End time, in RFC 3339 format.
         #[arg(long, value_name = "TIME", required_unless_present = "duration")]
         until: Option<String>,
-        /// How long it lasts, such as 30m or 2h.
+        /// How long to suppress notifications, such as 30m or 2h.
         #[arg(long = "for", value_name = "TIME", conflicts_with = "until")]
         duration: Option<Span>,
         #[command(flatten)]
         repeats: O,
     },
-    /// End one now.
+    /// End a silence or maintenance window now.
     End(Named),
 }
 
@@ -121,7 +121,8 @@ fn after(start: Timestamp, span: Span) -> Timestamp {
     Timestamp(start.0.saturating_add_unsigned(span.as_millis()))
 }
 
-/// Runs a command for the kind `R`. `request` converts a new silence to a new `R`.
+/// Runs a command for resource type `R`. `to_request` converts the common fields into the create
+/// request for `R`.
 async fn run<R: Resource, N: Serialize, O: clap::Args>(
     command: SuppressionsCommand<O>,
     request: fn(NewSilence, O) -> Result<N>,
@@ -135,6 +136,7 @@ async fn run<R: Resource, N: Serialize, O: clap::Args>(
                 Some(span) => after(starts_at.unwrap_or_else(clock::now), span),
                 None => argument("ends_at", &until.unwrap_or_default())?,
             };
+
             let new = NewSilence {
                 comment: text,
                 matchers: Matchers { monitors: monitor, labels: labels(&label)? },
@@ -143,6 +145,7 @@ async fn run<R: Resource, N: Serialize, O: clap::Args>(
                 ends_at,
             };
             let new = request(new, repeats)?;
+
             let created = shared(client()?.post(R::PATH, &new).await?);
             print::line(&format!("{} until {}", created.id, created.ends_at));
             for name in created.unknown_monitors {

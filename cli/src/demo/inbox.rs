@@ -1,21 +1,21 @@
-//! Keeps the notifications that arrived, in their order.
+//! Stores received notifications in order of arrival.
 
 use super::screen::note;
 use std::sync::{Arc, Mutex, PoisonError};
 
-/// The most notifications that it keeps. A demo that runs for weeks drops the oldest.
+/// Maximum number of notifications to store. A long-running demo drops the oldest.
 const KEPT: usize = 1_000;
 
-/// The channel of a notification.
+/// The channel on which a notification arrived.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub(super) enum Via {
-    /// The webhook of the person on call.
+    /// The on-call webhook.
     Webhook,
-    /// The mail address of the person on call.
+    /// The on-call email address.
     Email,
-    /// The webhook of the team's chat.
+    /// The team chat webhook.
     Chat,
-    /// Any other mail, such as an escalation, an invitation or a report.
+    /// Any other email, such as an escalation, an invitation or a report.
     OtherEmail,
 }
 
@@ -29,13 +29,13 @@ impl std::fmt::Display for Via {
     }
 }
 
-/// A notification that arrived.
+/// A notification received by the demo's webhook or SMTP server.
 #[derive(Debug, Clone)]
 pub(super) struct Notice {
     pub(super) via: Via,
-    /// `opened`, `widened` or `resolved`.
+    /// The notification kind: `opened`, `widened` or `resolved`.
     pub(super) kind: String,
-    /// The first line that a person reads.
+    /// The subject or summary line shown to the recipient.
     pub(super) headline: String,
 }
 
@@ -44,7 +44,7 @@ pub(super) struct Notice {
 pub(super) struct Inbox(Arc<Mutex<Vec<Notice>>>);
 
 impl Inbox {
-    /// Keeps a notification and prints it.
+    /// Stores and prints a notification.
     pub(super) fn take(&self, notice: Notice) {
         note(&format!("{:7} {}", notice.via, notice.headline));
         let mut notices = self.0.lock().unwrap_or_else(PoisonError::into_inner);
@@ -54,7 +54,7 @@ impl Inbox {
         notices.push(notice);
     }
 
-    /// The kinds of the notifications that `via` received, the oldest first.
+    /// Returns the kinds of the notifications received on `channel`, oldest first.
     pub(super) fn kinds(&self, via: Via) -> Vec<String> {
         let notices = self.0.lock().unwrap_or_else(PoisonError::into_inner);
         notices.iter().filter(|n| n.via == via).map(|n| n.kind.clone()).collect()

@@ -1,6 +1,6 @@
-//! The job `backup` of the demo. It only reports.
+//! Simulates the demo's `backup` cron job by sending heartbeat pings.
 //!
-//! Its first run fails, so that the console has a real incident with its notifications.
+//! The first run fails, so that the console shows a real incident and its notifications.
 
 use super::screen::say;
 use crate::client::{Client, connections};
@@ -8,10 +8,10 @@ use anyhow::{Context, Result};
 use hyperverge_api_types::Heartbeat;
 use std::time::Duration;
 
-/// The `interval` of its monitor in `shop.yaml`.
+/// Ping interval, which matches the `backup` monitor's `interval` in `shop.yaml`.
 const INTERVAL: Duration = Duration::from_secs(30);
 
-/// Reports the failed run. Good runs follow as long as the program runs.
+/// Reports one failed run, then reports successful runs in the background until the demo exits.
 pub(super) async fn start(client: &Client) -> Result<()> {
     let job: Heartbeat = client.get("monitors/backup/heartbeat").await?;
     let url = job.url.context("the job has no address")?;
@@ -19,10 +19,12 @@ pub(super) async fn start(client: &Client) -> Result<()> {
     let failure = http.post(format!("{url}/1")).body("The demo lets the first run fail.\n");
     failure.send().await?.error_for_status().context("reporting for the job")?;
     say("The job `backup` fails its first run on purpose, and the channel `team-chat` is notified");
+
     tokio::spawn(async move {
         loop {
             tokio::time::sleep(INTERVAL).await;
-            // If somebody deletes the monitor or changes its key, the console shows the effect.
+            // Ignore errors. If the user deletes the monitor or rotates its key, the console shows
+            // the effect.
             http.post(&url).body("The demo lets this run succeed.\n").send().await.ok();
         }
     });

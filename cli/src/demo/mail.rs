@@ -1,7 +1,7 @@
-//! A mail server that delivers nothing. It prints each subject, and stores the message
-//! as a file, such as `mail/1.eml`.
+//! A fake SMTP server that prints each subject and saves the message to a file, such as
+//! `mail/1.eml`, instead of delivering it.
 //!
-//! It knows only the part of SMTP (RFC 5321) that the control plane uses.
+//! It implements only the subset of SMTP (RFC 5321) that the control plane uses.
 
 use super::inbox::{Inbox, Notice, Via};
 use anyhow::{Context, Result};
@@ -13,14 +13,14 @@ use std::time::Duration;
 use tokio::io::{AsyncBufReadExt, AsyncReadExt, AsyncWriteExt, BufReader};
 use tokio::net::{TcpListener, TcpStream};
 
-/// The limits of a session, in bytes and in time.
+/// Maximum number of bytes read in one SMTP session.
 const SESSION_BYTES: u64 = 1024 * 1024;
 const SESSION_TIMEOUT: Duration = Duration::from_secs(60);
 
-/// The address of the channel `on-call-mail` in `shop.yaml`.
+/// The recipient of the `on-call-mail` channel in `shop.yaml`.
 const ON_CALL: &str = "on-call@example.com";
 
-/// Stores messages.
+/// Saves received messages to disk and to the inbox.
 #[derive(Debug)]
 struct Mailbox {
     inbox: Inbox,
@@ -28,8 +28,8 @@ struct Mailbox {
     arrived: AtomicU32,
 }
 
-/// Starts a mail server on a free port of 127.0.0.1, and returns its `host:port`. It stores
-/// messages in `folder`, and runs as long as the program.
+/// Starts the SMTP server on an ephemeral port of 127.0.0.1, and returns its `host:port`. The
+/// server saves messages in `dir` and runs until the process exits.
 pub(super) async fn start(inbox: Inbox, folder: &Path) -> Result<String> {
     std::fs::create_dir_all(folder).with_context(|| format!("making {}", folder.display()))?;
     let listener =
@@ -37,10 +37,11 @@ pub(super) async fn start(inbox: Inbox, folder: &Path) -> Result<String> {
     let address = listener.local_addr()?.to_string();
     let mailbox =
         Arc::new(Mailbox { inbox, folder: folder.to_owned(), arrived: AtomicU32::default() });
+
     tokio::spawn(async move {
         while let Ok((stream, _)) = listener.accept().await {
             let mailbox = Arc::clone(&mailbox);
-            // If a session breaks off, the sender tries again.
+            // Ignore session errors, because the sender retries.
             tokio::spawn(async move {
                 tokio::time::timeout(SESSION_TIMEOUT, converse(stream, &mailbox)).await.ok();
             });
@@ -53,12 +54,14 @@ async fn converse(stream: TcpStream, mailbox: &Mailbox) -> std::io::Result<()> {
     let (reader, mut writer) = stream.into_split();
     let mut reader = BufReader::new(reader.take(SESSION_BYTES));
     writer.write_all(b"220 demo.localhost ESMTP\r\n").await?;
+
     let (mut line, mut recipient) = (String::new(), String::new());
     loop {
         line.clear();
         if reader.read_line(&mut line).await? == 0 {
             return Ok(());
         }
+
         let verb = line.split_whitespace().next().unwrap_or_default().to_ascii_uppercase();
         let reply = match verb.as_str() {
             "EHLO" | "HELO" => "250 demo.localhost",
@@ -82,7 +85,8 @@ async fn converse(stream: TcpStream, mailbox: &Mailbox) -> std::io::Result<()> {
     }
 }
 
-/// Reads a message up to the line with a single dot. `None` if the session breaks off.
+/// Reads message data up to the terminating `.` line. Returns `None` if the connection closes
+/// first.
 async fn read_message(
     reader: &mut (impl AsyncBufReadExt + Unpin),
 ) -> std::io::Result<Option<Vec<u8>>> {
@@ -116,7 +120,7 @@ impl Mailbox {
     }
 }
 
-/// The subject of a message, as one line.
+/// Extracts the `Subject` header, unfolded into a single line.
 fn subject(message: &[u8]) -> String {
     let text = String::from_utf8_lossy(message);
     let mut lines = text.lines().take_while(|line| !line.is_empty());
@@ -125,7 +129,7 @@ fn subject(message: &[u8]) -> String {
     std::iter::once(first.trim()).chain(folded).collect::<Vec<_>>().join(" ")
 }
 
-/// The kind of a notification, found by words in its subject.
+/// Infers the notification kind from keywords in the subject.
 fn kind(subject: &str) -> String {
     let subject = subject.to_ascii_lowercase();
     let word = ["resolved", "widened"].into_iter().find(|word| subject.contains(word));
@@ -148,6 +152,7 @@ mod tests {
         stream.write_all(session.as_bytes()).await.expect("sent");
         let mut replies = String::new();
         stream.read_to_string(&mut replies).await.expect("answered");
+
         assert!(replies.ends_with("354 go ahead\r\n250 kept\r\n221 bye\r\n"), "{replies}");
         let kept = std::fs::read_to_string(folder.path().join("1.eml")).expect("kept");
         assert!(kept.ends_with("\r\n\r\nhello\r\n.dot\r\n"), "{kept}");

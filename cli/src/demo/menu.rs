@@ -1,4 +1,4 @@
-//! The demo at a terminal: a key and Enter breaks, slows or repairs the target.
+//! The interactive demo, with a menu for breaking, slowing down and repairing the target.
 
 use super::scene::Scene;
 use super::screen::{ask, heading, say};
@@ -8,10 +8,10 @@ use super::timeline;
 use anyhow::Result;
 use tokio::sync::mpsc;
 
-/// The most lines that wait until the demo reads them.
+/// Maximum number of input lines to buffer.
 const TYPED_AHEAD: usize = 16;
 
-/// Runs the commands that a person types, until `q` or the end of the input.
+/// Runs the menu until the user enters `q` or input ends.
 pub(super) async fn play(scene: &Scene) -> Result<()> {
     heading("Your turn");
     say("Break the target, and watch the console or press `s` here. If one region fails, an");
@@ -56,8 +56,8 @@ fn throw(scene: &Scene, position: Switch) {
     scene.target.set(position);
 }
 
-/// Reads lines from the terminal. It uses its own thread, because a thread of the runtime
-/// that waits for input would keep the program from ending.
+/// Reads lines from standard input on a dedicated thread, because a runtime thread blocked on input
+/// would prevent the process from exiting.
 fn typed_lines() -> mpsc::Receiver<String> {
     let (sender, receiver) = mpsc::channel(TYPED_AHEAD);
     std::thread::spawn(move || {

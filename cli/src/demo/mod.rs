@@ -1,16 +1,17 @@
-//! `hyperverge demo`: runs HyperVerge on one machine.
+//! The `hyperverge demo` command, which runs HyperVerge on one machine.
 //!
-//! It starts the real programs over loopback ([`crate::fleet`]): a control plane, and
-//! three agents in three regions. They check a target that you can break.
+//! The demo uses [`crate::fleet`] to start the real binaries on loopback: a control plane, and
+//! three agents in three regions. The agents monitor a target that the user can break.
 //!
-//! - [`stage`] starts and stops everything.
-//! - [`past`] creates a monitor for each of the [`services`], with 90 generated days.
-//! - [`resources`] applies `shop.yaml`. [`team`], [`notes`], [`subscriber`] and [`job`] add what a
-//!   file cannot describe, so that no page of the console is empty.
-//! - [`target`] is the monitored server, with its [`switch`] and the [`shop_api`]. [`webhook`] and
-//!   [`mail`] receive notifications, and [`inbox`] keeps them.
-//! - [`menu`] lets a person break the target, and prints the [`timeline`]. [`story`] breaks it with
-//!   `--script`, or without a terminal, and fails if a step does not succeed. Both use [`scene`].
+//! - [`setup`] starts and stops everything.
+//! - [`history`] creates a monitor for each of the [`services`], with 90 days of generated history.
+//! - [`resources`] applies `shop.yaml`. [`team`], [`notes`], [`subscriber`] and [`job`] add data
+//!   that files can't describe, so that no console page is empty.
+//! - [`target`] is the monitored server, controlled by [`switch`] and including the [`shop_api`].
+//!   [`webhook`] and [`mail`] receive notifications, and [`inbox`] stores them.
+//! - [`menu`] lets the user break the target interactively, and prints the [`timeline`]. [`script`]
+//!   does so automatically with `--script` or without a terminal, and fails if any step fails. Both
+//!   use [`context`].
 
 mod inbox;
 mod job;
@@ -40,21 +41,22 @@ use std::io::IsTerminal;
 use std::path::PathBuf;
 use tokio::signal::unix::{SignalKind, signal};
 
-/// Options of `hyperverge demo`.
+/// Arguments for `hyperverge demo`.
 #[derive(Debug, clap::Args)]
 pub struct Options {
-    /// Play all steps without input, and exit with 0 if they succeed. The default without a terminal.
+    /// Run all steps non-interactively, and exit with code 0 if they succeed. This is the default
+    /// without a terminal.
     #[arg(long, alias = "auto")]
     script: bool,
-    /// Keep the temporary folder with the configuration, database, logs and mails.
+    /// Keep the temporary directory containing the configuration, database, logs and emails.
     #[arg(long)]
     keep: bool,
-    /// Folder of the programs. The default is the folder of this program.
+    /// Directory containing the HyperVerge binaries. Defaults to the directory of this binary.
     #[arg(long, value_name = "FOLDER")]
     programs: Option<PathBuf>,
 }
 
-/// Runs the demo, and always ends every program that it started.
+/// Runs the demo, and always stops the processes that it started.
 pub async fn run(options: Options) -> Result<()> {
     let binaries = match &options.programs {
         Some(folder) => Binaries::in_folder(folder)?,
@@ -65,6 +67,7 @@ pub async fn run(options: Options) -> Result<()> {
         .prefix("hyperverge-demo-")
         .tempdir()
         .context("creating a temporary folder")?;
+
     let mut cast = Cast::default();
     let outcome = tokio::select! {
         biased;
@@ -75,6 +78,7 @@ pub async fn run(options: Options) -> Result<()> {
         }
         outcome = perform(&mut cast, binaries, scratch.path().to_owned(), scripted) => outcome,
     };
+
     say("Stopping the agents and the control plane.");
     cast.leave().await;
     if options.keep || outcome.is_err() {

@@ -1,5 +1,5 @@
-//! What a team would have written: posts and comments about the generated outages, a correction
-//! and a silence.
+//! Seeds the demo with content that a team would have written: status posts and comments for the
+//! generated outages, a correction and a silence.
 
 use crate::client::{Client, Incident};
 use crate::clock;
@@ -23,6 +23,7 @@ pub(super) async fn write(editor: &Client) -> Result<()> {
             describe(editor, &incident, resolved_at).await?;
         }
     }
+
     let now = clock::now().0;
     let correction = NewCorrection {
         kind: CorrectionKind::Outage,
@@ -33,6 +34,7 @@ pub(super) async fn write(editor: &Client) -> Result<()> {
         reason: "Cards were declined, although the service answered (generated)".to_owned(),
     };
     editor.post::<IgnoredAny>("corrections", &correction).await?;
+
     let silence = NewSilence {
         comment: "Recommendations move to a new cluster".to_owned(),
         matchers: Matchers { labels: Labels::new(), monitors: vec!["recommendations".to_owned()] },
@@ -48,6 +50,7 @@ async fn describe(editor: &Client, incident: &Incident, resolved_at: Timestamp) 
     let text = "This outage is generated. In a real one, the team keeps its notes here.".to_owned();
     let comments = format!("incidents/{}/comments", incident.id);
     editor.post::<IgnoredAny>(&comments, &NewComment { text }).await?;
+
     let update = |at, state, text: &str| NewStatusUpdate {
         at: Some(at),
         state,

@@ -1,4 +1,4 @@
-//! Creates a monitor for each service, and lets the control plane generate 90 days of results.
+//! Creates a monitor for each service, and has the control plane generate 90 days of results.
 
 use super::resources;
 use super::screen::say;
@@ -20,21 +20,22 @@ const DAY: u64 = 24 * HOUR;
 const LENGTH: Span = minutes(90 * DAY);
 const RECENT: Span = minutes(HOUR);
 
-/// The interval of a monitor from some time on.
+/// A check interval and the point in the history at which it takes effect.
 struct Stage {
     ago: Span,
     interval: Span,
 }
 
-/// Each generated check delays the start. So older checks are only as dense as their charts need.
-/// Only `checkout` has the last stage.
+/// Check intervals over time. Every generated check slows startup, so older history is only as
+/// dense as its charts need. The last stage only applies to `checkout`.
 const STAGES: [Stage; 3] = [
     Stage { ago: LENGTH, interval: minutes(20) },
     Stage { ago: minutes(26 * HOUR), interval: minutes(2) },
     Stage { ago: RECENT, interval: Span::from_secs(2) },
 ];
 
-/// They are less than 28 days apart, so that last month's report always has one.
+/// Generated outages, spaced less than 28 days apart so that last month's report always contains
+/// one.
 const OUTAGES: [(&str, Episode); 6] = [
     ("payments-api", episode(17 * HOUR, 38)),
     (CHECKOUT, episode(12 * DAY + 5 * HOUR, 65)),
@@ -43,14 +44,14 @@ const OUTAGES: [(&str, Episode); 6] = [
     ("image-cache", episode(58 * DAY + 14 * HOUR, 130)),
     ("invoices", episode(76 * DAY + 7 * HOUR, 70)),
 ];
-/// A team, and the region for which its services were slow.
+/// Generated slowdowns, each affecting one team's services in one region.
 const SLOWDOWNS: [(&str, &str, Episode); 2] = [
     ("shop", REGIONS[2], episode(9 * HOUR, 150)),
     ("payments", REGIONS[1], episode(24 * DAY, 7 * HOUR)),
 ];
-/// What connecting and reading an answer take on loopback, ms.
+/// Typical connect time and transfer time over loopback, in milliseconds.
 const LOOPBACK_MS: f64 = 0.2;
-/// Nobody would wait for the usual ten minutes in a demo.
+/// How long a flapping monitor must stay up. The default of ten minutes is too long for a demo.
 const FLAP_SETTLE: Span = Span::from_secs(30);
 
 const fn minutes(count: u64) -> Span {
@@ -85,7 +86,7 @@ fn stages(service: Service) -> &'static [Stage] {
     if service.name == CHECKOUT { &STAGES } else { &STAGES[..2] }
 }
 
-/// Creates the monitors, and edits them for each later stage.
+/// Creates the monitors, then updates their intervals once for each later stage.
 pub(super) async fn make_monitors(client: &Client, target: &Target) -> Result<()> {
     for stage in 0..STAGES.len() {
         let monitor = |service: Service| {
@@ -103,7 +104,8 @@ pub(super) async fn make_monitors(client: &Client, target: &Target) -> Result<()
     Ok(())
 }
 
-/// Generates the past. No agent may have checked yet. The plan is stored in `dir`.
+/// Generates the history, writing the plan file to `dir`. This must run before any agent has
+/// reported a check.
 pub(super) async fn generate(control_plane: &ControlPlane, dir: &Path) -> Result<()> {
     say(&format!(
         "{} monitors get 90 days that are generated, not measured. Their {} outages did not happen",

@@ -9,7 +9,7 @@ use serde::Serialize;
 
 const SHOP: &str = include_str!("shop.yaml");
 
-/// Applies `shop.yaml`. `webhooks` is the address of the demo's receiver.
+/// Applies `shop.yaml`, pointing its webhooks at `webhook_url`.
 pub(super) async fn apply_shop(client: &Client, target: &Target, webhooks: &str) -> Result<()> {
     let text = SHOP
         .replace("${TARGET}", target.url().trim_end_matches('/'))
@@ -19,7 +19,7 @@ pub(super) async fn apply_shop(client: &Client, target: &Target, webhooks: &str)
     apply(client, entries.into_iter().map(|(_, resource)| resource).collect()).await
 }
 
-/// Creates or changes all of these resources, or none.
+/// Creates or updates the resources atomically.
 pub(super) async fn apply(client: &Client, resources: Vec<impl Serialize>) -> Result<()> {
     let request = ApplyRequest {
         source: "demo".to_owned(),

@@ -1,4 +1,4 @@
-//! What both the menu and the story use: the API, the target and the inbox.
+//! State shared by the interactive and scripted demos: the API client, the target and the inbox.
 
 use super::inbox::Inbox;
 use super::screen::say;
@@ -6,28 +6,28 @@ use super::target::Target;
 use crate::client::{Client, ClientError, Incident, MonitorRegions, Page};
 use hyperverge_api_types::Timestamp;
 
-/// How many of the newest incidents the demo reads.
+/// Maximum number of recent incidents to fetch.
 const INCIDENTS: usize = 10;
 
-/// A demo that runs.
+/// Handles to a running demo.
 #[derive(Debug)]
 pub(super) struct Scene {
     pub(super) client: Client,
     pub(super) target: Target,
     pub(super) inbox: Inbox,
-    /// The id of the monitor that people break.
+    /// ID of the monitor whose target the user can break.
     pub(super) monitor: String,
-    /// Earlier incidents are generated.
+    /// When the demo started. Incidents before this time are generated.
     pub(super) started_at: Timestamp,
 }
 
 impl Scene {
-    /// The monitor's verdict, and its state in each region.
+    /// Fetches the monitor's verdict and its state in each region.
     pub(super) async fn regions(&self) -> Result<MonitorRegions, ClientError> {
         self.client.monitor_regions(&self.monitor).await
     }
 
-    /// The monitor's real incidents, the newest first.
+    /// Fetches the monitor's incidents since the demo started, latest first.
     pub(super) async fn incidents(&self) -> Result<Vec<Incident>, ClientError> {
         let path = format!("incidents?monitor={}&limit={INCIDENTS}", self.monitor);
         let mut incidents = self.client.get::<Page<Incident>>(&path).await?.items;
@@ -35,7 +35,7 @@ impl Scene {
         Ok(incidents)
     }
 
-    /// Prints the present state of the monitor and of its newest incident.
+    /// Prints the current state of the monitor and its latest incident.
     pub(super) async fn show(&self) -> Result<(), ClientError> {
         let regions = self.regions().await?;
         let scope = regions.scope.as_ref().map(|scope| format!(", scope {scope}"));

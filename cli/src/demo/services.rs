@@ -1,16 +1,17 @@
-//! The services of the demo's shop, and how long they take to answer.
+//! The demo shop's services and their response times.
 //!
-//! The target and the generated past use the same durations. Otherwise the control plane would
-//! report the first real checks as a slowdown.
+//! The live target and the generated history use the same response times, so that the control plane
+//! doesn't report the first real checks as a slowdown.
 
-/// The regions, each with one agent.
+/// The demo's regions, each of which has one agent.
 pub(super) const REGIONS: [&str; 3] = ["eu-west", "us-east", "ap-south"];
-/// What each region's distance adds to an answer, ms.
+/// Simulated network latency for each region, in milliseconds.
 const DISTANCES_MS: [f64; 3] = [12.0, 55.0, 110.0];
-/// What a slow region adds, ms. A slowdown needs twice the usual duration.
+/// Extra latency in a slow region, in milliseconds. A slowdown is only detected at twice the
+/// baseline response time.
 pub(super) const SLOW_MS: f64 = 480.0;
 
-/// A service of the shop. It has a monitor of its name.
+/// A service in the demo shop, checked by a monitor of the same name.
 #[derive(Debug, Clone, Copy)]
 pub(super) struct Service {
     pub(super) name: &'static str,
@@ -22,7 +23,7 @@ const fn service(name: &'static str, team: &'static str, own_ms: f64) -> Service
     Service { name, team, own_ms }
 }
 
-/// The service that people break.
+/// The service that the user can break.
 pub(super) const CHECKOUT: &str = "checkout";
 
 pub(super) const SERVICES: [Service; 12] = [
@@ -45,7 +46,7 @@ impl Service {
         SERVICES.into_iter().find(|service| service.name == name)
     }
 
-    /// How long it usually takes to answer `region`, ms.
+    /// Returns the service's normal response time from `region`, in milliseconds.
     pub(super) fn usual_ms(self, region: Option<&str>) -> f64 {
         let place = REGIONS.iter().position(|known| Some(*known) == region);
         self.own_ms + place.map_or(0.0, |place| DISTANCES_MS[place])

@@ -1,4 +1,4 @@
-//! The API of the demo's shop, which needs a bearer token. It stores nothing.
+//! The demo shop's stateless API, which requires a bearer token.
 
 use crate::clock;
 use axum::extract::{Path, Request, State};

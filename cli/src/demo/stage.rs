@@ -1,5 +1,5 @@
-//! Starts the demo in the order of a real installation: control plane, owner, agents,
-//! monitors, and the rest. The agents start after the past is generated.
+//! Sets up the demo in the same order as a real installation: control plane, owner, agents,
+//! monitors, then everything else. The agents are only started once the history has been generated.
 
 use super::inbox::Inbox;
 use super::scene::Scene;
@@ -17,10 +17,10 @@ use serde::de::IgnoredAny;
 use std::path::PathBuf;
 use std::time::Duration;
 
-/// How often the demo checks whether all programs still run.
+/// How often to check that the demo's processes are still running.
 const LOOK_EVERY: Duration = Duration::from_millis(500);
 
-/// The programs that the demo runs.
+/// The processes started by the demo.
 #[derive(Debug, Default)]
 pub(super) struct Cast {
     control_plane: Option<ControlPlane>,
@@ -28,7 +28,7 @@ pub(super) struct Cast {
 }
 
 impl Cast {
-    /// Waits until one of the programs ends unexpectedly, and returns the error message.
+    /// Waits until a process exits unexpectedly, and returns an error message.
     pub(super) async fn missing(&mut self) -> String {
         loop {
             let agents = self.agents.iter_mut().filter_map(Agent::process);
@@ -42,7 +42,7 @@ impl Cast {
         }
     }
 
-    /// Ends all programs. The agents end first, so that they can deliver their last results.
+    /// Stops all processes, starting with the agents so that they can deliver their final results.
     pub(super) async fn leave(&mut self) {
         for agent in &mut self.agents {
             if let Err(error) = agent.terminate().await {
@@ -57,19 +57,19 @@ impl Cast {
     }
 }
 
-/// Starts the programs of the demo.
+/// Starts the demo's processes and seeds its data.
 #[derive(Debug)]
 pub(super) struct Stage {
     place: Place,
 }
 
 impl Stage {
-    /// A demo whose files are in `dir`.
+    /// Prepares a demo that stores its files in `dir`.
     pub(super) fn new(binaries: Binaries, dir: PathBuf) -> Self {
         Self { place: Place::new(binaries, dir) }
     }
 
-    /// Starts everything, and adds each program to `cast` as soon as it runs.
+    /// Starts the demo, registering each process in `processes` as it starts.
     pub(super) async fn raise(self, cast: &mut Cast) -> Result<Scene> {
         heading("Setting up");
         let inbox = Inbox::default();
@@ -90,16 +90,20 @@ impl Stage {
         let login = Login { email: team::OWNER.to_owned(), password: password.clone(), code: None };
         let client = Client::new(&url, login)?;
         client.register().await.context("registering the owner")?;
+
         for region in REGIONS {
             cast.agents.push(self.enrol_agent(&client, region).await?);
         }
+
         past::make_monitors(&client, &target).await?;
         let started_at = clock::now();
         past::generate(control_plane, &self.place.dir).await?;
+
         for agent in &mut cast.agents {
             agent.start()?;
             say(&format!("An agent in {} has enrolled and connects over QUIC", agent.region()));
         }
+
         resources::apply_shop(&client, &target, &webhooks).await?;
         let editor = team::make(&client, &password).await.context("adding people")?;
         notes::write(&editor).await.context("writing about the past")?;
@@ -126,7 +130,7 @@ impl Stage {
     }
 }
 
-/// Mails last month's report, and returns the month, such as `2026-03`.
+/// Emails last month's report, and returns the month, such as `2026-03`.
 async fn mail_report(client: &Client) -> Result<String> {
     client.post::<IgnoredAny>("report-schedules/monthly/send", &()).await?;
     let month = Calendar::new(None).previous(CalendarUnit::Month, clock::now().into());

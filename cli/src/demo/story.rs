@@ -1,6 +1,8 @@
-//! The demo without input. The target is up, then fails for one region, then for all, and
-//! is then repaired. Each step says what should happen, waits for it, and prints the state.
-//! It fails if that takes too long.
+//! The scripted demo, in which the target starts healthy, fails in one region, fails in all regions
+//! and then recovers.
+//!
+//! Each step describes the expected outcome, waits for it and prints the state. The demo fails if a
+//! step times out.
 
 use super::inbox::Via;
 use super::scene::Scene;
@@ -14,20 +16,21 @@ use hyperverge_control_core::correlation::{RegionState as RegionHealth, Scope, V
 use hyperverge_control_core::incident::IncidentState;
 use std::time::Duration;
 
-/// From the monitor's creation until every region is up. Agents connect, get their
-/// assignments, and check.
+/// Time allowed for the agents to connect, receive their assignments and report a new monitor as
+/// up.
 const HEALTHY_WITHIN: Duration = Duration::from_secs(60);
-/// From the change of the target to the incident: two failed checks at 2 s, with time to
-/// spare for a slow machine.
+/// Time allowed for an incident to reflect a change in the target. This covers two checks at
+/// 2-second intervals, with a margin for slow machines.
 const SEEN_WITHIN: Duration = Duration::from_secs(30);
-/// From the change of the target to the notification, which waits 5 s longer.
+/// Time allowed for a notification to arrive after the target changes, including the 5-second group
+/// wait.
 const TOLD_WITHIN: Duration = Duration::from_secs(45);
-/// Results that each region reports while nobody may be notified. At 2 s each, they take
-/// longer than the 5 s after which a notification would be sent.
+/// Number of results per region to wait for when asserting that no notification is sent. At 2
+/// seconds each, they outlast the 5-second group wait.
 const QUIET_RESULTS: usize = 5;
 const CHANNELS: [Via; 2] = [Via::Webhook, Via::Email];
 
-/// Plays all steps.
+/// Runs all steps of the scripted demo.
 pub(super) async fn play(scene: &Scene) -> Result<()> {
     healthy(scene).await?;
     let incident = broken_for_one(scene).await?;
@@ -40,6 +43,7 @@ pub(super) async fn play(scene: &Scene) -> Result<()> {
 async fn healthy(scene: &Scene) -> Result<()> {
     heading("1  The target is up");
     say("Three regions check the target. The demo waits until each one has reported.");
+
     let up =
         |region: &RegionState| region.state.is(RegionHealth::Up) && region.last_result_at.is_some();
     let ask = async || scene.regions().await;
@@ -59,12 +63,14 @@ async fn broken_for_one(scene: &Scene) -> Result<Incident> {
     let region = REGIONS[0];
     heading(&format!("2  The target fails for {region} only"));
     say("One of three regions is no majority. A `local` incident opens, and nobody is notified.");
+
     scene.target.set(Switch::BrokenFor(region.to_owned()));
     let incident = incident(scene, "a local incident is open", |incident| {
         incident.state.is(IncidentState::Open) && incident.scope.is(Scope::Local)
     })
     .await?;
     scene.show().await?;
+
     say("The regions check for longer than a notification would take. Nobody is notified.");
     quiet_while_probing(scene).await?;
     let regions = scene.regions().await?;
@@ -79,6 +85,7 @@ async fn broken_for_one(scene: &Scene) -> Result<Incident> {
 async fn broken_for_all(scene: &Scene, first: &Incident) -> Result<()> {
     heading("3  The target fails for all regions");
     say("The same incident becomes `global` and `down`, and each channel gets one notification.");
+
     scene.target.set(Switch::BrokenForAll);
     let incident = incident(scene, "the incident is global and down", |incident| {
         incident.scope.is(Scope::Global) && incident.verdict.is(Verdict::Down)
@@ -92,6 +99,7 @@ async fn broken_for_all(scene: &Scene, first: &Incident) -> Result<()> {
 async fn repaired(scene: &Scene, first: &Incident) -> Result<()> {
     heading("4  The target is repaired");
     say("The incident resolves, and each channel gets one notification of the end.");
+
     scene.target.set(Switch::Good);
     let incident = incident(scene, "the incident is resolved", |incident| {
         incident.state.is(IncidentState::Resolved)
@@ -103,7 +111,7 @@ async fn repaired(scene: &Scene, first: &Incident) -> Result<()> {
     Ok(scene.show().await?)
 }
 
-/// Waits until the monitor's newest incident is as `wanted`, and returns it.
+/// Waits until the monitor's latest incident satisfies `predicate`, and returns the incident.
 async fn incident(
     scene: &Scene,
     what: &str,
@@ -120,7 +128,7 @@ async fn incident(
     .await
 }
 
-/// Waits until every region has reported some more results. Fails if somebody is notified.
+/// Waits for several more results from every region, and fails if a notification arrives meanwhile.
 async fn quiet_while_probing(scene: &Scene) -> Result<()> {
     let mut newest = vec![None; REGIONS.len()];
     let mut results = vec![0; REGIONS.len()];
@@ -142,7 +150,7 @@ async fn quiet_while_probing(scene: &Scene) -> Result<()> {
     .await
 }
 
-/// Waits until each channel got notifications of exactly these `kinds`, in this order.
+/// Waits until each channel has received exactly the given `kinds` of notification, in order.
 async fn told(scene: &Scene, what: &str, kinds: &[&str]) -> Result<()> {
     until(what, TOLD_WITHIN, async || {
         let told: Vec<_> = CHANNELS.iter().map(|via| scene.inbox.kinds(*via)).collect();

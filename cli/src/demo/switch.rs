@@ -1,8 +1,8 @@
-//! The switch of the demo's target: for which regions it fails, or is slow.
+//! Controls which regions see the demo target as failing or slow.
 
 use std::sync::{Arc, PoisonError, RwLock};
 
-/// A position of the switch.
+/// The demo target's current behaviour.
 #[derive(Debug, Clone, Default, PartialEq, Eq)]
 pub enum Switch {
     #[default]
@@ -13,7 +13,7 @@ pub enum Switch {
 }
 
 impl Switch {
-    /// The position with this name: `good`, `all`, a region, or `slow:` and a region.
+    /// Parses a mode from `good`, `all`, `<region>` or `slow:<region>`.
     pub fn named(name: &str) -> Self {
         match (name, name.strip_prefix("slow:")) {
             ("good", _) => Self::Good,
@@ -47,8 +47,8 @@ impl std::fmt::Display for Switch {
     }
 }
 
-/// Clones share one position. A poisoned lock still holds a valid one, because a position is
-/// replaced as a whole.
+/// A mode shared between clones. Lock poisoning is ignored, because the mode is only ever replaced
+/// as a whole.
 #[derive(Debug, Clone, Default)]
 pub(super) struct SharedSwitch(Arc<RwLock<Switch>>);
 

@@ -1,12 +1,12 @@
-//! The target of the demo: a small HTTP server that you can break.
+//! The demo target, a small HTTP server that can be made to fail on demand.
 //!
-//! Agents send their region (`X-Hyperverge-Check: <monitor>/<region>/<slot>`), so the target
-//! can fail for one region only. Over HTTP, `POST /switch/good`, `/switch/all`,
-//! `/switch/<region>` or `/switch/slow:<region>` sets its switch, and `GET /switch` shows it.
+//! Agents identify their region in `X-Hyperverge-Check: <monitor>/<region>/<slot>`, which lets the
+//! target fail for a single region. Set the mode with `POST /switch/good`, `/switch/all`,
+//! `/switch/<region>` or `/switch/slow:<region>`, and read it with `GET /switch`.
 //!
-//! `/` answers at once. `/services/<name>` takes as long as that service of the demo's shop. Of
-//! these, the switch breaks only `checkout`. `/api/` is the shop's API. A slow region gets every
-//! answer late.
+//! `/` responds immediately, `/services/<name>` simulates that service's response time, and `/api/`
+//! is the shop's API. `checkout` is the only service that can be broken. In a slow region, all
+//! responses are delayed.
 
 pub use super::switch::Switch;
 
@@ -29,7 +29,7 @@ use tokio::task::JoinHandle;
 
 const CHECK_HEADER: &str = "x-hyperverge-check";
 
-/// A running target. It stops when it is dropped.
+/// A running demo target, which stops when dropped.
 #[derive(Debug)]
 pub struct Target {
     address: SocketAddr,
@@ -57,6 +57,7 @@ impl Target {
             .with_state(switch.clone())
             .merge(shop_api::router(&token))
             .layer(from_fn_with_state(switch.clone(), delay));
+
         let server = tokio::spawn(async move {
             // The server runs until the task is aborted.
             axum::serve(listener, router).await.ok();
@@ -64,22 +65,22 @@ impl Target {
         Ok(Self { address, switch, token, server })
     }
 
-    /// The URL that a monitor checks.
+    /// Returns the URL for monitors to check.
     pub fn url(&self) -> String {
         format!("http://{}/", self.address)
     }
 
-    /// The bearer token of the shop's API.
+    /// Returns the bearer token for the shop's API.
     pub(super) fn token(&self) -> &str {
         &self.token
     }
 
-    /// Sets the switch.
+    /// Changes which regions see the target as failing or slow.
     pub fn set(&self, position: Switch) {
         self.switch.set(position);
     }
 
-    /// The position of the switch.
+    /// Returns the current mode.
     pub fn position(&self) -> Switch {
         self.switch.get()
     }

@@ -1,4 +1,4 @@
-//! The people of the demo's organisation, and its API token.
+//! Seeds the demo organisation's users and API token.
 
 use crate::client::Client;
 use anyhow::{Context, Result};
@@ -17,13 +17,17 @@ struct Joining<'a> {
     password: &'a str,
 }
 
-/// Adds an editor with this password, an open invitation and a token. Returns the editor's client.
+/// Creates an editor with the given password, a pending invitation and an API token. Returns a
+/// client for the editor.
 pub(super) async fn make(owner: &Client, password: &str) -> Result<Client> {
-    // Reports show this name, also where they have no label of a monitor.
+    // Mark the data as generated in the organisation's name, which reports show even when they omit
+    // monitor labels.
     let organisation = OrganisationChange { name: "Example Shop (generated past)".to_owned() };
     owner.patch::<IgnoredAny>("organisation", &organisation).await?;
+
     let token = NewApiToken { name: "dashboard".to_owned(), role: Role::Viewer, expires_at: None };
     owner.post::<IgnoredAny>("api-tokens", &token).await?;
+
     invite(owner, INVITED, Role::Viewer).await?;
     let link = invite(owner, EDITOR, Role::Editor).await?;
     let (_, token) = link.rsplit_once('#').context("the invitation has no token")?;
@@ -31,7 +35,7 @@ pub(super) async fn make(owner: &Client, password: &str) -> Result<Client> {
     Ok(Client::with_token(owner.base(), session.access_token)?)
 }
 
-/// Returns the link of the invitation.
+/// Invites a user and returns the invitation link.
 async fn invite(owner: &Client, email: &str, role: Role) -> Result<String> {
     let person = NewPerson { email: email.to_owned(), role };
     Ok(owner.post::<Invitation>("people", &person).await?.invitation)

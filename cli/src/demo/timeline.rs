@@ -1,4 +1,5 @@
-//! Prints what the control plane decides about `checkout`, also when it notifies nobody.
+//! Prints the control plane's decisions about `checkout`, including those that send no
+//! notification.
 
 use super::scene::Scene;
 use super::screen::note;
@@ -10,7 +11,7 @@ use std::time::Duration;
 
 const POLL_EVERY: Duration = Duration::from_secs(1);
 
-/// How far the newest incident is printed.
+/// Tracks how much of the latest incident has been printed.
 #[derive(Default)]
 struct Position {
     incident: String,
@@ -18,11 +19,12 @@ struct Position {
     is_resolved: bool,
 }
 
-/// Prints each new decision.
+/// Polls for new decisions and prints them.
 pub(super) async fn follow(scene: &Scene) -> Infallible {
     let mut position = Position::default();
     loop {
-        // The next round prints what this one missed, and the key `s` shows the error.
+        // Ignore errors, because the next poll catches up and the `s` command shows any persistent
+        // error.
         print_news(scene, &mut position).await.ok();
         tokio::time::sleep(POLL_EVERY).await;
     }
@@ -36,6 +38,7 @@ async fn print_news(scene: &Scene, position: &mut Position) -> Result<(), Client
     } else if position.is_resolved {
         return Ok(());
     }
+
     let path = format!("incidents/{}/explain", newest.id);
     let explanation: IncidentExplanation = scene.client.get(&path).await?;
     position.is_resolved = explanation.incident.state.is(IncidentState::Resolved);
@@ -54,7 +57,7 @@ fn print(decision: &ExplainedDecision) {
         "opened" | "widened" | "resolved" => note(&format!("incident {kind}: {summary}")),
         "held" if flapping_until.is_some() => {
             note(&format!("no all-clear yet: {summary}"));
-            // The first reason only counts the regions.
+            // Skip the first reason, which is just the region count.
             for reason in reasons.iter().skip(1) {
                 note(&format!("why: {reason}"));
             }

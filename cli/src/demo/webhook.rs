@@ -1,4 +1,5 @@
-//! Receives webhooks. It does not check signatures, because only the demo sends to it.
+//! A webhook receiver for the demo. Signatures aren't verified, because the demo is the only
+//! sender.
 
 use super::inbox::{Inbox, Notice, Via};
 use anyhow::{Context, Result};
@@ -11,7 +12,7 @@ use serde::Deserialize;
 use std::net::Ipv4Addr;
 use tokio::net::TcpListener;
 
-/// The fields of a webhook that the demo shows.
+/// The webhook fields that the demo displays.
 #[derive(Deserialize)]
 struct Webhook {
     #[serde(rename = "type")]
@@ -21,13 +22,13 @@ struct Webhook {
 
 #[derive(Deserialize)]
 struct Data {
-    /// A test message has none.
+    /// The notification's headline, which is absent from test messages.
     #[serde(default)]
     headline: String,
 }
 
-/// Starts a receiver on a free port of 127.0.0.1, and returns its URL. It receives at
-/// `/on-call` and `/chat`, as long as the program runs.
+/// Starts the receiver on an ephemeral port of 127.0.0.1, and returns its URL. It serves `/on-call`
+/// and `/chat` until the process exits.
 pub(super) async fn start(inbox: Inbox) -> Result<String> {
     let listener = TcpListener::bind((Ipv4Addr::LOCALHOST, 0))
         .await

@@ -1,4 +1,4 @@
-//! Reads JSON from the server of a source.
+//! Fetches JSON from a discovery source.
 
 use anyhow::{Context, Result, bail, ensure};
 use serde::Deserialize;
@@ -7,21 +7,22 @@ use std::path::PathBuf;
 use std::time::Duration;
 use url::Url;
 
-/// The longest time of one request.
+/// Timeout for one request.
 pub(super) const TIMEOUT: Duration = Duration::from_secs(20);
-/// The largest answer or file, in bytes.
+/// Maximum size of a response or a target file.
 pub(super) const BYTES: usize = 32 * 1024 * 1024;
-/// Characters that an error quotes of the server's message.
+/// Maximum number of characters of the server's message to include in an error.
 const MESSAGE_CHARS: usize = 300;
 
 #[derive(Debug)]
 pub(super) struct Downloader {
     pub(super) http: reqwest::Client,
-    /// It is read for each request, because Kubernetes replaces the token.
+    /// File containing the bearer token. It is reread for every request, because Kubernetes rotates
+    /// the token.
     pub(super) token_file: Option<PathBuf>,
 }
 
-/// An answer with another status than 2xx.
+/// An error for a response with a non-2xx status.
 #[derive(Debug, thiserror::Error)]
 #[error("the server answered {status}{message}")]
 pub(super) struct Refusal {
@@ -29,7 +30,7 @@ pub(super) struct Refusal {
     message: String,
 }
 
-/// How Kubernetes explains a refusal.
+/// The body of a Kubernetes error response.
 #[derive(Deserialize)]
 struct Status {
     message: String,
@@ -44,13 +45,15 @@ impl Downloader {
             ensure!(!token.trim().is_empty(), "{} has no token", file.display());
             request = request.bearer_auth(token.trim());
         }
-        // A URL can hold a password.
+
+        // Strip the URL from errors, because it may contain a password.
         let mut response = request.send().await.map_err(reqwest::Error::without_url)?;
         let mut body = Vec::new();
         while let Some(chunk) = response.chunk().await.map_err(reqwest::Error::without_url)? {
             ensure!(body.len() + chunk.len() <= BYTES, "the answer is longer than {BYTES} bytes");
             body.extend_from_slice(&chunk);
         }
+
         let status = response.status();
         if !status.is_success() {
             let message = serde_json::from_slice(&body)
@@ -61,7 +64,7 @@ impl Downloader {
     }
 }
 
-/// Reads an argument that names a server.
+/// Parses a command-line argument as an HTTP or HTTPS URL.
 pub(super) fn server_url(text: &str) -> Result<Url, &'static str> {
     let url = Url::parse(text).ok().filter(|url| matches!(url.scheme(), "http" | "https"));
     url.ok_or("must be a URL that begins with https:// or http://")

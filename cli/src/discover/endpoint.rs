@@ -1,4 +1,5 @@
-//! Where a target listens. Each part is checked, so that none can change the meaning of another.
+//! The network endpoint of a discovered target. Each component is validated, so that it can't alter
+//! how another is interpreted.
 
 use url::{Host, Url};
 
@@ -30,12 +31,12 @@ pub(super) struct Endpoint {
     pub(super) scheme: Scheme,
     pub(super) host: Host,
     pub(super) port: u16,
-    /// For [`Scheme::Tcp`], it begins with `http://`.
+    /// The endpoint as a URL. [`Scheme::Tcp`] endpoints use `http://` here.
     pub(super) url: Url,
 }
 
 impl Endpoint {
-    /// `path` may have a query.
+    /// Validates the components and builds an endpoint. `path` may include a query string.
     pub(super) fn new(
         scheme: Scheme,
         host: &str,
@@ -48,6 +49,7 @@ impl Endpoint {
             Scheme::Https => (port.unwrap_or(443), "https"),
             Scheme::Tcp => (port.ok_or("a TCP target needs a port")?, "http"),
         };
+
         let path = path.trim();
         let path = path.strip_prefix('/').unwrap_or(path);
         let url = Url::parse(&format!("{protocol}://{host}:{port}/{path}"))
@@ -59,7 +61,7 @@ impl Endpoint {
         format!("{}:{}", self.host, self.port)
     }
 
-    /// An IPv6 address has no brackets here.
+    /// Returns the host, without brackets around an IPv6 address.
     pub(super) fn host_name(&self) -> String {
         self.host.to_string().trim_matches(['[', ']']).to_owned()
     }

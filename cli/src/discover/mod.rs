@@ -1,6 +1,7 @@
-//! `hyperverge discover`: keeps monitors in step with Kubernetes, or with Prometheus' lists of targets.
+//! The `hyperverge discover` command, which syncs monitors with Kubernetes or Prometheus service
+//! discovery.
 //!
-//! A source lists targets, the template turns them into a plan, and `sync` applies the plan.
+//! A source lists the targets, the template turns them into a plan, and `sync` applies the plan.
 
 mod download;
 mod endpoint;
@@ -27,20 +28,20 @@ use sync::Synchroniser;
 use target::Listing;
 use template::Template;
 
-/// Where targets come from.
+/// The source of the targets.
 #[derive(Debug, clap::Subcommand)]
 pub enum Command {
     /// Monitor the Ingresses, HTTPRoutes and annotated Services of a cluster.
     Kubernetes(Arguments<kubernetes::Cluster>),
-    /// Monitor the targets in files of Prometheus' `file_sd`.
+    /// Monitor the targets in Prometheus `file_sd` files.
     #[command(alias = "file_sd")]
     FileSd(Arguments<prometheus::Files>),
-    /// Monitor the targets that a server lists for Prometheus' `http_sd`.
+    /// Monitor the targets from a Prometheus `http_sd` endpoint.
     #[command(alias = "http_sd")]
     HttpSd(Arguments<prometheus::Server>),
 }
 
-/// The options of one source, and those that all share.
+/// Source-specific options, combined with the options common to all sources.
 #[derive(Debug, clap::Args)]
 pub struct Arguments<S: clap::Args> {
     #[command(flatten)]
@@ -51,35 +52,39 @@ pub struct Arguments<S: clap::Args> {
 
 #[derive(Debug, clap::Args)]
 struct Options {
-    /// A name that no other discovery has, such as the cluster's. The monitors get the source `discovery:NAME`.
+    /// A unique name for this discovery, such as the cluster name. Its monitors belong to the
+    /// source `discovery:NAME`.
     #[arg(long, value_name = "NAME", value_parser = source_name)]
     source: String,
-    /// File with the monitors that each target gets. Without it, each gets one HTTP or TCP monitor.
+    /// Template file with the monitors to create for each target. Defaults to one HTTP or TCP
+    /// monitor per target.
     #[arg(long, value_name = "FILE")]
     template: Option<PathBuf>,
-    /// Keep running, and follow changes.
+    /// Keep running and sync changes as they happen.
     #[arg(long)]
     watch: bool,
-    /// Time between two listings.
+    /// How often to poll the source.
     #[arg(long, value_name = "DURATION", default_value = "10s", requires = "watch", value_parser = watch::interval)]
     interval: Span,
-    /// How long a vanished target is still checked, so that it can open an incident.
+    /// How long to keep checking a target after it disappears, so that it can still open an
+    /// incident.
     #[arg(long, value_name = "DURATION", default_value = "15m", requires = "watch")]
     grace: Span,
-    /// Delete the monitors of vanished targets, instead of pausing them.
+    /// Delete the monitors of targets that disappear, instead of pausing them.
     #[arg(long)]
     prune: bool,
-    /// Believe a source that lists no target, and pause or delete all its monitors.
+    /// Accept an empty target list, and pause or delete all of the source's monitors.
     #[arg(long)]
     allow_empty: bool,
-    /// Only show what would change. Exits with 7 if something would.
+    /// Show the changes without applying them. Exits with code 7 if there are changes.
     #[arg(long, conflicts_with = "watch")]
     dry_run: bool,
     #[command(flatten)]
     output: Output,
 }
 
-/// The prefix keeps a discovery from pausing the monitors of a repository with the same name.
+/// Adds the `discovery:` prefix, which stops discovery from pausing the monitors of a repository
+/// with the same name.
 fn source_name(name: &str) -> Result<String, &'static str> {
     match name.trim() {
         "" => Err("must not be empty"),

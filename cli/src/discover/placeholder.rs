@@ -1,4 +1,5 @@
-//! Replaces `{{target.…}}` in one text of a template. Discovered text never becomes syntax.
+//! Expands `{{target.…}}` placeholders in a template string. Discovered values are escaped or
+//! rejected so that they can't inject syntax.
 
 use super::endpoint::Endpoint;
 use super::target::{Object, Target};
@@ -9,13 +10,13 @@ const CLOSING: &str = "}}";
 const VARIABLES: &str = "name, url, address, host, port, path, scheme, kind, namespace, object, \
     label.NAME and annotation.NAME";
 
-/// Where a text stands in a monitor.
+/// The kind of monitor field that a string appears in, which determines how values are escaped.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub(super) enum Place {
-    /// The name or a label. Nothing parses it.
+    /// The monitor's name or a label, neither of which is parsed.
     Plain,
     Url,
-    /// It may be an assertion, a JSON body or a header.
+    /// Any other field, such as an assertion, a JSON body or a header.
     Other,
 }
 
@@ -33,7 +34,7 @@ struct Placeholder<'a> {
     default: Option<&'a str>,
 }
 
-/// Checks the placeholders of a text.
+/// Validates all placeholders in `text`.
 pub(super) fn check(mut text: &str) -> Result<(), String> {
     while let Some((_, _, rest)) = next(text)? {
         text = rest;
@@ -64,19 +65,22 @@ pub(super) fn fill(text: &str, place: Place, target: &Target) -> Result<String, 
     Ok(done + rest)
 }
 
-/// Whether a value could name a secret, or end a quoted text.
+/// Returns `true` if inserting `value` could form a secret reference or break out of a quoted
+/// string.
 fn is_syntax(before: &str, value: &str, place: Place) -> bool {
     let joins = value.ends_with('{') || (before.ends_with('{') && value.starts_with('{'));
     let ends_text = |c: char| matches!(c, '"' | '\'' | '\\') || c.is_control();
     joins || value.contains(OPENING) || (place == Place::Other && value.contains(ends_text))
 }
 
-/// The first placeholder, with the text before and after it. Those of flows and secrets stay text.
+/// Splits `text` around its first target placeholder. Flow and secret placeholders are treated as
+/// literal text.
 fn next(text: &str) -> Result<Option<(&str, Placeholder<'_>, &str)>, String> {
     let found = text.match_indices('{').find_map(|(at, _)| {
         Some((at, text[at..].strip_prefix(OPENING)?.trim_start().strip_prefix("target.")?))
     });
     let Some((at, rest)) = found else { return Ok(None) };
+
     let (inner, after) = rest.split_once(CLOSING).ok_or("`{{target.` has no `}}` after it")?;
     let (name, default) = match inner.split_once('|') {
         Some((name, default)) => (name.trim(), Some(default.trim())),

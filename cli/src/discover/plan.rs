@@ -1,4 +1,4 @@
-//! The monitors that a source wants.
+//! Computes the desired monitors for a discovery source.
 
 use super::target::Listing;
 use super::template::Template;
@@ -9,9 +9,11 @@ use std::collections::{BTreeMap, BTreeSet};
 #[derive(Debug, Default, PartialEq)]
 pub(super) struct Plan {
     pub(super) monitors: Vec<PlannedMonitor>,
-    /// Also those of skipped targets, whose monitors stay as they are.
+    /// Names of all desired monitors, including those of skipped targets so that their monitors are
+    /// left unchanged.
     pub(super) names: BTreeSet<String>,
-    /// A target got no name, so any stored monitor may be its own.
+    /// Whether any target's monitor name couldn't be computed, in which case any existing monitor
+    /// might belong to that target.
     pub(super) has_unnamed: bool,
     pub(super) skipped: Vec<String>,
     pub(super) notes: Vec<String>,
@@ -44,12 +46,13 @@ impl Plan {
                 }
             }
         }
+
         plan.skipped.dedup();
         plan.remove_collisions();
         plan
     }
 
-    /// Different targets with one name are all skipped, so that none gets the history of another.
+    /// Skips all targets whose monitor names collide, so that no target inherits another's history.
     fn remove_collisions(&mut self) {
         let (mut positions, mut contested) = (BTreeMap::new(), BTreeSet::new());
         let mut unique: Vec<PlannedMonitor> = Vec::new();
@@ -62,6 +65,7 @@ impl Plan {
                     continue;
                 }
             };
+
             let (PlannedMonitor { name, origin, resource }, other) = (monitor, &first.origin);
             if resource["target"] != first.resource["target"] {
                 self.skipped.push(format!("{origin} and {other}: both have the name {name}"));
@@ -70,6 +74,7 @@ impl Plan {
                 self.notes.push(format!("{origin}: {name} has the settings of its first entry"));
             }
         }
+
         unique.retain(|monitor| !contested.contains(&monitor.name));
         self.monitors = unique;
     }

@@ -1,4 +1,5 @@
-//! Prometheus' `file_sd` and `http_sd`. Both are lists of `{"targets": […], "labels": {…}}`.
+//! Prometheus `file_sd` and `http_sd` sources, which both provide a list of
+//! `{"targets": […], "labels": {…}}` groups.
 
 use super::download::{self, Downloader};
 use super::endpoint::{Endpoint, Scheme};
@@ -15,21 +16,21 @@ use std::net::Ipv6Addr;
 use std::path::{Path, PathBuf};
 use url::{Position, Url};
 
-/// The most files of a folder.
+/// Maximum number of target files in a directory.
 const FILES: usize = 10_000;
 
-/// Options of `hyperverge discover file-sd`.
+/// Arguments for `hyperverge discover file-sd`.
 #[derive(Debug, clap::Args)]
 pub struct Files {
-    /// File with JSON or YAML, or a folder of such files.
+    /// A JSON or YAML file, or a directory of such files.
     #[arg(value_name = "PATH", required = true)]
     pub(super) paths: Vec<PathBuf>,
 }
 
-/// Options of `hyperverge discover http-sd`.
+/// Arguments for `hyperverge discover http-sd`.
 #[derive(Debug, clap::Args)]
 pub struct Server {
-    /// Where the list is.
+    /// URL of the target list.
     #[arg(value_parser = download::server_url)]
     url: Url,
     /// File with a bearer token for this server.
@@ -37,7 +38,8 @@ pub struct Server {
     token_file: Option<PathBuf>,
 }
 
-/// Programs in Go write `null` for an empty list. A misspelt key must not look like an empty group.
+/// A group of targets. The fields are optional because Go serialises an empty list as `null`.
+/// Unknown fields are rejected so that a typo isn't mistaken for an empty group.
 #[derive(Debug, Deserialize)]
 #[serde(deny_unknown_fields)]
 struct Group<L> {
@@ -45,7 +47,7 @@ struct Group<L> {
     labels: Option<BTreeMap<String, Option<L>>>,
 }
 
-/// The value of a label in JSON. As in YAML, a number such as `1.10` stays as it is written.
+/// A JSON label value. As in YAML, numbers such as `1.10` are preserved verbatim.
 #[derive(Debug, Deserialize)]
 #[serde(transparent)]
 struct JsonLabel(Box<RawValue>);
@@ -91,6 +93,7 @@ fn files(path: &Path) -> Result<Vec<PathBuf>> {
     if !path.is_dir() {
         return Ok(vec![path.to_owned()]);
     }
+
     let mut files = Vec::new();
     for entry in std::fs::read_dir(path)? {
         let entry = entry?;
@@ -111,8 +114,9 @@ fn read(file: &Path) -> Result<Vec<Group<String>>> {
     std::fs::File::open(file)?.take(download::BYTES as u64 + 1).read_to_string(&mut text)?;
     ensure!(text.len() <= download::BYTES, "it is longer than {} bytes", download::BYTES);
     let text = text.trim_start_matches('\u{feff}');
-    // A program may be writing it.
+    // Treat an empty file as an error, because another process may be partway through writing it.
     ensure!(!text.trim().is_empty(), "it is empty; write [] for no targets");
+
     let options = serde_saphyr::options! { strict_booleans: true, with_snippet: false };
     let groups: Option<Vec<Group<String>>> = serde_saphyr::from_str_with_options(text, options)
         .map_err(|error| anyhow!(yaml_message(&error)))
@@ -128,6 +132,7 @@ fn add<L: Into<String>>(groups: Vec<Group<L>>, listing: &mut Listing) -> Result<
         let mut public = BTreeMap::clone(&labels);
         public.retain(|name, _| !name.starts_with("__"));
         let monitor_labels = Texts::new(public);
+
         for written in targets.iter().flatten().map(|written| written.trim()) {
             let shown = without_secrets(written);
             listing.add(Target {
@@ -143,7 +148,7 @@ fn add<L: Into<String>>(groups: Vec<Group<L>>, listing: &mut Listing) -> Result<
     Ok(())
 }
 
-/// The host, port and path of a target.
+/// Strips a target down to its host, port and path, removing any credentials or query string.
 fn without_secrets(written: &str) -> &str {
     let rest = written.split_once("://").map_or(written, |(_, rest)| rest);
     let rest = rest.split(['?', '#']).next().unwrap_or(rest);
@@ -151,18 +156,20 @@ fn without_secrets(written: &str) -> &str {
     authority.rfind('@').map_or(rest, |at| &rest[at + 1..])
 }
 
-/// Reads a URL, `host:port` or a host.
+/// Parses a target given as a URL, `host:port` or a bare host.
 fn endpoint(written: &str, scheme_label: Option<&String>) -> Result<Endpoint, String> {
     let (scheme, rest) = match written.split_once("://") {
         Some((scheme, rest)) if !scheme.contains('/') => (Some(scheme), rest),
         _ => (scheme_label.map(String::as_str), written),
     };
+
     let rest = rest.parse::<Ipv6Addr>().map_or_else(|_| rest.to_owned(), |ip| format!("[{ip}]"));
-    // With `http`, the parser would hide port 80.
+    // Parse with the `tcp` scheme, because `http` would drop an explicit port 80.
     let url = Url::parse(&format!("tcp://{rest}")).map_err(|error| error.to_string())?;
     if !url.username().is_empty() || url.password().is_some() {
         return Err("it has credentials; put them into the template".to_owned());
     }
+
     let path = &url[Position::BeforePath..Position::AfterQuery];
     let scheme = match scheme {
         Some(scheme) => Scheme::parse(scheme)?,

@@ -1,4 +1,4 @@
-//! What one round of discovery has done.
+//! The results of one discovery run.
 
 use crate::print;
 use crate::session::Output;
@@ -18,11 +18,11 @@ pub(super) struct Report {
     pub(super) paused: Vec<String>,
     pub(super) deleted: Vec<String>,
     pub(super) unchanged: u32,
-    /// What is no error, such as a wildcard host.
+    /// Informational messages, for example about a wildcard host.
     pub(super) notes: Vec<String>,
-    /// The targets whose monitors could not be written.
+    /// Targets whose monitors couldn't be created or updated.
     pub(super) skipped: Vec<String>,
-    /// Why the list of targets may be incomplete.
+    /// Errors that may have left the target list incomplete.
     pub(super) failures: Vec<String>,
 }
 
@@ -51,7 +51,7 @@ impl Report {
         self.print_news(output, &BTreeSet::new());
     }
 
-    /// Leaves out the messages that are `known`.
+    /// Prints the report, omitting messages that were already printed.
     pub(super) fn print_news(&self, output: Output, known: &BTreeSet<String>) {
         if output.printed(&json!(self)) {
             return;
@@ -59,6 +59,7 @@ impl Report {
         for message in self.messages().difference(known) {
             print::aside(message);
         }
+
         let would = if self.dry_run { "would be " } else { "" };
         let mut counts = String::new();
         for (action, names) in self.changes().into_iter().filter(|(_, names)| !names.is_empty()) {

@@ -1,4 +1,4 @@
-//! Makes the monitors of the control plane match a plan.
+//! Reconciles the control plane's monitors with a discovery plan.
 
 use super::Options;
 use super::plan::{Plan, PlannedMonitor};
@@ -12,9 +12,9 @@ use serde_json::json;
 use std::collections::{BTreeMap, BTreeSet};
 use std::time::Duration;
 
-/// The most monitors of one request. It keeps the control plane's transaction short.
+/// Maximum number of monitors per request, which keeps the control plane's transactions short.
 const BATCH: usize = 500;
-/// The most requests for one batch. Each leaves out what the one before refused.
+/// Maximum number of attempts per batch. Each retry omits the monitors that were rejected.
 const ATTEMPTS: usize = 12;
 const EMPTY: &str = "the source lists no target, so its monitors stay as they are. \
     If that is right, add --allow-empty";
@@ -29,7 +29,8 @@ pub(super) struct Synchroniser<'a> {
 
 impl<'a> Synchroniser<'a> {
     pub(super) fn new(client: Client, options: &'a Options) -> Self {
-        // A single run cannot wait.
+        // The grace period only applies with `--watch`, because a single run can't wait for it to
+        // expire.
         let grace = if options.watch { options.grace.0 } else { Duration::ZERO };
         Self { client, options, vanished: Vanished::new(grace) }
     }
@@ -43,6 +44,7 @@ impl<'a> Synchroniser<'a> {
             failures: plan.failures.clone(),
             ..Report::default()
         };
+
         let stored = Pages::of(&self.client, "monitors").all::<Page<Monitor>, Monitor>().await?;
         let (mut missing, foreign): (Vec<_>, Vec<_>) =
             stored.iter().partition(|monitor| monitor.source.as_ref() == Some(source));
@@ -50,7 +52,9 @@ impl<'a> Synchroniser<'a> {
         for batch in wanted.chunks(BATCH) {
             self.apply(batch.to_vec(), &mut report).await?;
         }
-        // A refused monitor with a new name may be the successor of a stored one.
+
+        // Don't retire anything if a new monitor was rejected, because it may be an existing
+        // monitor under a new name.
         let existing: BTreeSet<_> =
             stored.iter().map(|one| &one.spec.name).chain(&report.created).collect();
         let is_unsure = plan.has_unnamed || wanted.iter().any(|one| !existing.contains(&one.name));
@@ -67,6 +71,7 @@ impl<'a> Synchroniser<'a> {
                 .notes
                 .extend(missing.drain(..).map(|one| format!("{}: {UNSURE}", one.spec.name)));
         }
+
         self.vanished.set(missing.iter().map(|monitor| &monitor.spec.name), now);
         for monitor in missing {
             let name = &monitor.spec.name;
@@ -78,7 +83,8 @@ impl<'a> Synchroniser<'a> {
         Ok(report)
     }
 
-    /// `POST /apply` changes nothing if it refuses one monitor, so the others are sent again.
+    /// Applies a batch. `POST /apply` is all-or-nothing, so if any monitors are rejected, the batch
+    /// is retried without them.
     async fn apply(
         &self,
         mut batch: Vec<&PlannedMonitor>,
@@ -88,7 +94,7 @@ impl<'a> Synchroniser<'a> {
             let request = ApplyRequest {
                 source: self.options.source.clone(),
                 resources: batch.iter().map(|monitor| &monitor.resource).collect(),
-                // It would also delete the monitors of skipped targets and of other batches.
+                // Pruning would also delete the monitors of skipped targets and of other batches.
                 prune: false,
                 dry_run: self.options.dry_run,
                 take_over: Some(false),
@@ -96,6 +102,7 @@ impl<'a> Synchroniser<'a> {
                 repository: None,
             };
             let result: ApplyResult = self.client.post("apply", &request).await?;
+
             let mut refused = BTreeSet::new();
             for item in result.items.iter().filter(|item| item.action.is(ApplyAction::Refused)) {
                 let monitor = item.index.and_then(|index| batch.get(index));
@@ -104,26 +111,30 @@ impl<'a> Synchroniser<'a> {
                 report.skipped.push(format!("{origin}: {}", errors.join("; ")));
                 refused.extend(monitor.map(|monitor| monitor.name.clone()));
             }
+
             if result.applied || (self.options.dry_run && refused.is_empty()) {
                 report.unchanged += result.unchanged;
                 for item in result.items {
                     let is_new = item.action.is(ApplyAction::Created);
-                    if is_new { &mut report.created } else { &mut report.changed }.push(item.name);
+                    let names = if is_new { &mut report.created } else { &mut report.changed };
+                    names.push(item.name);
                 }
                 return Ok(());
             }
+
             batch.retain(|monitor| !refused.contains(&monitor.name));
             if batch.is_empty() {
                 return Ok(());
             }
         }
+
         let unsent =
             batch.iter().map(|one| format!("{}: too many others were refused", one.origin));
         report.skipped.extend(unsent);
         Ok(())
     }
 
-    /// Pauses or deletes the monitor of a vanished target.
+    /// Pauses or deletes the monitor of a target that has disappeared.
     async fn retire(&self, monitor: &Monitor, report: &mut Report) -> Result<(), ClientError> {
         let (path, name) = (format!("monitors/{}", monitor.id), monitor.spec.name.clone());
         let pause = json!({ "enabled": false });
@@ -132,6 +143,7 @@ impl<'a> Synchroniser<'a> {
             (false, true) => self.client.delete(&path).await,
             (false, false) => self.client.patch::<IgnoredAny>(&path, &pause).await.map(drop),
         };
+
         match result {
             Ok(()) if self.options.prune => report.deleted.push(name),
             Ok(()) => report.paused.push(name),
@@ -147,7 +159,8 @@ impl<'a> Synchroniser<'a> {
     }
 }
 
-/// `take_over: false` is not enough, because `POST /apply` adopts a monitor that was made by hand.
+/// Filters out planned monitors whose names are taken by monitors that this source doesn't own.
+/// `take_over: false` isn't enough, because `POST /apply` still adopts manually created monitors.
 fn without_foreign<'a>(
     plan: &'a Plan,
     foreign: &[&Monitor],

@@ -1,31 +1,32 @@
-//! What a source has found.
+//! The targets found by a discovery source.
 
 use super::endpoint::Endpoint;
 use std::collections::BTreeMap;
 use std::sync::Arc;
 
-/// The most targets of one source.
+/// Maximum number of targets per source.
 const TARGETS: usize = 10_000;
 
-/// Labels or annotations. The targets of one object share them.
+/// Labels or annotations, shared between all targets of one object.
 pub(super) type Texts = Arc<BTreeMap<String, String>>;
 
 #[derive(Debug, Clone)]
 pub(super) struct Target {
-    /// Names it in messages, such as `Ingress shop/web (shop.example.com)`.
+    /// Identifies the target in messages, for example `Ingress shop/web (shop.example.com)`.
     pub(super) origin: String,
-    /// It depends on nothing but the target's identity, so other targets never change it.
+    /// A name derived only from the target's identity, so that it is unaffected by other targets.
     pub(super) name: String,
-    /// A target with an error is still listed, so that its monitor does not count as vanished.
+    /// The endpoint, or the reason it is invalid. Invalid targets stay listed so that they aren't
+    /// treated as having disappeared.
     pub(super) endpoint: Result<Endpoint, String>,
-    /// The labels that its monitors get.
+    /// Labels to add to the target's monitors.
     pub(super) monitor_labels: Texts,
     pub(super) labels: Texts,
-    /// Absent for a target of Prometheus.
+    /// The Kubernetes object behind the target, or `None` for a Prometheus target.
     pub(super) object: Option<Object>,
 }
 
-/// An object of Kubernetes.
+/// Metadata of a Kubernetes object.
 #[derive(Debug, Clone)]
 pub(super) struct Object {
     pub(super) kind: &'static str,
@@ -38,9 +39,10 @@ pub(super) struct Object {
 #[derive(Debug, Default)]
 pub(super) struct Listing {
     pub(super) targets: Vec<Target>,
-    /// What has no address to check, such as a wildcard host.
+    /// Messages about entries that have no address to check, such as wildcard hosts.
     pub(super) notes: Vec<String>,
-    /// The parts that could not be read. With any, a missing target may still exist.
+    /// Errors from parts of the source that couldn't be read. If there are any, an unlisted target
+    /// may still exist.
     pub(super) failures: Vec<String>,
 }
 

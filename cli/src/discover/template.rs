@@ -1,4 +1,4 @@
-//! The monitors that each target gets.
+//! Templates for the monitors created for each discovered target.
 
 use super::endpoint::Scheme;
 use super::placeholder::{self, Place};
@@ -10,7 +10,7 @@ use hyperverge_protocol::limits::{LABELS, NAME_BYTES};
 use serde_json::{Map, Value};
 use std::path::Path;
 
-/// The most monitors of one target.
+/// Maximum number of monitors per target.
 const MONITORS: usize = 10;
 
 #[derive(Debug)]
@@ -18,7 +18,8 @@ pub(super) struct Template {
     pub(super) monitors: Vec<MonitorTemplate>,
 }
 
-/// It keeps fields that this version does not know.
+/// The template for one monitor. Fields are stored as JSON, so those unknown to this version are
+/// preserved.
 #[derive(Debug)]
 pub(super) struct MonitorTemplate {
     name: String,
@@ -31,6 +32,7 @@ impl Template {
             let monitor = MonitorTemplate::new(Map::new()).map_err(|error| anyhow!(error))?;
             return Ok(Self { monitors: vec![monitor] });
         };
+
         let mut monitors: Vec<MonitorTemplate> = Vec::new();
         let resources = read::all(&[file.to_owned()])
             .context("reading the template, in which a value that begins with `{{` needs quotes")?;
@@ -41,6 +43,7 @@ impl Template {
             ensure!(is_new, "{place}: needs its own `name`, such as \"{{{{target.name}}}}-tls\"");
             monitors.push(monitor);
         }
+
         let count = monitors.len();
         ensure!(
             (1..=MONITORS).contains(&count),
@@ -57,10 +60,12 @@ impl MonitorTemplate {
         if kind.is_some_and(|kind| !kind.as_str().unwrap_or("").eq_ignore_ascii_case("monitor")) {
             return Err("`kind` must be Monitor. The kind of a check is called `type`".to_owned());
         }
+
         if let Some(url) = fields.remove("url") {
             fields.entry("target").or_insert(url);
         }
         fields.values().try_for_each(check)?;
+
         let name = match fields.remove("name") {
             None => "{{target.name}}".to_owned(),
             Some(Value::String(name)) if name.contains("{{") => name,
@@ -79,7 +84,7 @@ impl MonitorTemplate {
         Ok(if text.len() <= name::NAME_CHARS { slug } else { name::hashed(&slug, &text) })
     }
 
-    /// The resource for `POST /apply`.
+    /// Renders the monitor for `target` as a resource for `POST /apply`.
     pub(super) fn resource(&self, name: &str, target: &Target) -> Result<Value, String> {
         let endpoint = target.endpoint.as_ref()?;
         let mut fields = Map::new();
@@ -91,6 +96,7 @@ impl MonitorTemplate {
             };
             fields.extend(fill(value, place, target)?.map(|value| (field.clone(), value)));
         }
+
         fields.insert("name".to_owned(), name.into());
         if !fields.contains_key("target") {
             let usual = if endpoint.scheme == Scheme::Tcp { "tcp" } else { "http" };
@@ -105,6 +111,7 @@ impl MonitorTemplate {
             }
             fields.insert("target".to_owned(), checked.into());
         }
+
         if let Value::Object(labels) = fields.entry("labels").or_insert(Map::new().into()) {
             add_labels(labels, target);
         }
@@ -112,7 +119,7 @@ impl MonitorTemplate {
     }
 }
 
-/// Adds those labels of the target that a monitor can have.
+/// Copies the target's labels, skipping any that aren't valid on a monitor.
 fn add_labels(labels: &mut Map<String, Value>, target: &Target) {
     let fits = |text: &str| {
         (1..=NAME_BYTES).contains(&text.len())
@@ -135,7 +142,7 @@ fn check(value: &Value) -> Result<(), String> {
     }
 }
 
-/// `None` for a text whose placeholders leave it empty.
+/// Recursively expands placeholders in `value`. Returns `None` if a string expands to nothing.
 fn fill(value: &Value, place: Place, target: &Target) -> Result<Option<Value>, String> {
     Ok(match value {
         Value::String(text) if !text.is_empty() => Some(placeholder::fill(text, place, target)?)

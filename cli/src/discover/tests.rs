@@ -1,4 +1,4 @@
-//! From a file of targets and a template to a plan.
+//! Tests for building a plan from a target file and a template.
 
 use super::plan::Plan;
 use super::prometheus::Files;

@@ -1,9 +1,10 @@
-//! Decides when the monitor of a missing target is paused or deleted.
+//! Tracks the grace period before a missing target's monitor is paused or deleted.
 
 use std::collections::BTreeMap;
 use std::time::Duration;
 
-/// The monitors whose targets are missing. Times count from the start of the command.
+/// Deadlines for the monitors whose targets have disappeared. Times are relative to the start of
+/// the command.
 #[derive(Debug)]
 pub(super) struct Vanished {
     grace: Duration,
@@ -15,7 +16,8 @@ impl Vanished {
         Self { grace, deadlines: BTreeMap::new() }
     }
 
-    /// A monitor that is not among `names` gets its whole grace the next time.
+    /// Replaces the set of missing monitors. A monitor that isn't in `names` gets a full grace
+    /// period if it goes missing again.
     pub(super) fn set<'a>(&mut self, names: impl Iterator<Item = &'a String>, now: Duration) {
         let deadline = |name| *self.deadlines.get(name).unwrap_or(&now.saturating_add(self.grace));
         self.deadlines = names.map(|name| (name.clone(), deadline(name))).collect();
@@ -42,6 +44,7 @@ mod tests {
         vanished.set(names.iter(), at(20));
         assert_eq!(vanished.next_deadline(at(20)), Some(at(70)));
         assert!(!vanished.is_due("shop", at(69)) && vanished.is_due("shop", at(70)));
+
         vanished.set([].iter(), at(30));
         vanished.set(names.iter(), at(40));
         assert!(!vanished.is_due("shop", at(99)) && vanished.is_due("shop", at(100)));

@@ -1,4 +1,4 @@
-//! `--watch`: lists the targets again and again, until a signal ends the command.
+//! Implements `--watch`, which polls the source until a signal stops the command.
 
 use super::Options;
 use super::plan::Plan;
@@ -15,7 +15,7 @@ use tokio::time::MissedTickBehavior;
 
 const SHORTEST_INTERVAL: Duration = Duration::from_secs(1);
 const LONGEST_INTERVAL: Duration = Duration::from_secs(24 * 3600);
-/// An unchanged plan is applied this often, to undo edits and to try refused monitors again.
+/// How often an unchanged plan is reapplied, to revert manual edits and retry rejected monitors.
 const REPEAT_EVERY: Duration = Duration::from_secs(300);
 
 pub(super) fn interval(text: &str) -> Result<Span, String> {
@@ -29,7 +29,7 @@ pub(super) async fn run(
     synchroniser: Synchroniser<'_>,
     plan: impl AsyncFn() -> Plan,
 ) -> Result<()> {
-    // The first process of a container ignores signals that it does not handle.
+    // Handle signals explicitly, because PID 1 in a container ignores signals that have no handler.
     let mut terminate = signal(SignalKind::terminate())?;
     let mut interrupt = signal(SignalKind::interrupt())?;
     tokio::select! {
@@ -49,6 +49,7 @@ async fn follow(
     let start = ticks.tick().await;
     let (mut now, mut due) = (Duration::ZERO, Duration::ZERO);
     let (mut applied, mut known) = (None, None::<BTreeSet<String>>);
+
     loop {
         let plan = plan().await;
         if applied.as_ref() != Some(&plan) || now >= due {
@@ -73,7 +74,8 @@ async fn follow(
     }
 }
 
-/// Other errors, such as a revoked token, end the command so that somebody notices.
+/// Returns `true` if the error is worth retrying. Other errors, such as a revoked token, stop the
+/// command so that they get noticed.
 fn is_temporary(error: &ClientError) -> bool {
     let passing =
         [StatusCode::TOO_MANY_REQUESTS, StatusCode::CONFLICT, StatusCode::REQUEST_TIMEOUT];

@@ -1,10 +1,10 @@
-//! Runs an agent, with its key, spool and configuration in its own folder.
+//! Runs an agent, with its key, spool and configuration in a dedicated directory.
 
 use super::{Place, Process, toml_text};
 use anyhow::{Context, Result, bail};
 use std::path::PathBuf;
 
-/// An agent that can be started, stopped, killed and started again.
+/// An agent that can be started, stopped, killed and restarted.
 #[derive(Debug)]
 pub struct Agent {
     place: Place,
@@ -15,7 +15,7 @@ pub struct Agent {
 }
 
 impl Agent {
-    /// Writes its configuration and enrols it with `token`, but does not start it.
+    /// Writes the agent's configuration and enrols it with `token`, without starting it.
     pub async fn enrol(place: &Place, region: &str, token: &str) -> Result<Self> {
         let agent = Self::prepare(place, region)?;
         let mut enrolling = agent.spawn(&["enroll", token])?;
@@ -26,11 +26,12 @@ impl Agent {
         Ok(agent)
     }
 
-    /// Writes its configuration. The state folder may have an earlier enrolment.
+    /// Writes the agent's configuration, keeping any earlier enrolment in its state directory.
     pub fn prepare(place: &Place, region: &str) -> Result<Self> {
         let name = format!("agent-{region}");
         let dir = place.dir.join(&name);
         std::fs::create_dir_all(&dir).with_context(|| format!("making {}", dir.display()))?;
+
         let config = dir.join("agent.toml");
         let text = format!(
             r#"state_dir = {state}
@@ -48,12 +49,12 @@ allow = ["127.0.0.0/8"]
         Ok(Self { place: place.clone(), name, region: region.to_owned(), config, process: None })
     }
 
-    /// Sets another program for the next start.
+    /// Sets the binary to use the next time the agent starts.
     pub fn replace_program(&mut self, program: PathBuf) {
         self.place.binaries.agent = program;
     }
 
-    /// Starts it.
+    /// Starts the agent process.
     pub fn start(&mut self) -> Result<()> {
         self.process = Some(self.spawn(&["run"])?);
         Ok(())
@@ -72,22 +73,22 @@ allow = ["127.0.0.0/8"]
         )
     }
 
-    /// The region it was enrolled in.
+    /// Returns the region that the agent is enrolled in.
     pub fn region(&self) -> &str {
         &self.region
     }
 
-    /// The log of all its runs.
+    /// Returns the path of the agent's log, which is appended to across restarts.
     pub fn log(&self) -> PathBuf {
         self.place.log(&self.name)
     }
 
-    /// Its process, while it runs.
+    /// Returns the agent's process, if it is running.
     pub fn process(&mut self) -> Option<&mut Process> {
         self.process.as_mut()
     }
 
-    /// Asks it to end. False if it had to be killed.
+    /// Stops the agent gracefully. Returns `false` if it had to be killed.
     pub async fn terminate(&mut self) -> Result<bool> {
         match self.process.take() {
             Some(process) => process.terminate().await,
@@ -95,7 +96,7 @@ allow = ["127.0.0.0/8"]
         }
     }
 
-    /// `kill -9`.
+    /// Kills the agent with SIGKILL.
     pub async fn kill(&mut self) -> Result<()> {
         match self.process.take() {
             Some(process) => process.kill().await,

@@ -1,4 +1,4 @@
-//! Finds the programs of HyperVerge.
+//! Locates the HyperVerge binaries.
 
 use anyhow::{Context, Result, bail};
 use std::path::{Path, PathBuf};
@@ -6,7 +6,7 @@ use std::path::{Path, PathBuf};
 const CONTROL_PLANE: &str = "hyperverge-control-plane";
 const AGENT: &str = "hyperverge-agent";
 
-/// The programs that a fleet runs.
+/// Paths of the binaries that a fleet runs.
 #[derive(Debug, Clone)]
 pub struct Binaries {
     pub control_plane: PathBuf,
@@ -14,13 +14,14 @@ pub struct Binaries {
 }
 
 impl Binaries {
-    /// The programs in the folder of this program, where packages and builds put them.
+    /// Finds the binaries next to the current executable, which is where packages and Cargo builds
+    /// put them.
     pub fn beside_this_program() -> Result<Self> {
         let program = std::env::current_exe().context("finding this program's own folder")?;
         Self::in_folder(program.parent().unwrap_or(Path::new("/")))
     }
 
-    /// The programs in `folder`. An error names each missing program.
+    /// Finds the binaries in `dir`. The error lists all that are missing.
     pub fn in_folder(folder: &Path) -> Result<Self> {
         let missing: Vec<_> = [CONTROL_PLANE, AGENT]
             .into_iter()

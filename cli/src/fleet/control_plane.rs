@@ -1,5 +1,5 @@
-//! Runs a control plane: one process with an SQLite database and all roles, or one of
-//! several replicas.
+//! Runs a control plane, either as a single process with SQLite and all roles, or as one of several
+//! replicas.
 
 use super::{Place, Process, ReservedPort, toml_text};
 use crate::client::connections;
@@ -8,10 +8,10 @@ use anyhow::{Context, Result, bail};
 use std::path::PathBuf;
 use std::time::Duration;
 
-/// From the start of the process until `/ready` answers 200.
+/// How long to wait after startup for `/ready` to succeed.
 const READY_WITHIN: Duration = Duration::from_secs(60);
 
-/// A control plane that can be started, stopped, killed and started again.
+/// A control plane that can be started, stopped, killed and restarted.
 #[derive(Debug)]
 pub struct ControlPlane {
     place: Place,
@@ -24,13 +24,14 @@ pub struct ControlPlane {
 }
 
 impl ControlPlane {
-    /// Writes the configuration of a control plane with all roles, but does not start it.
-    /// `smtp` is the `host:port` of the mail server.
+    /// Writes the configuration for a control plane with all roles, without starting it. `smtp` is
+    /// the SMTP server's `host:port`.
     pub fn prepare(place: &Place, smtp: &str) -> Result<Self> {
         Self::prepare_replica(place, smtp, "control-plane", None)
     }
 
-    /// The same for a replica with `roles`, such as `api,notifier`. `name` is its folder.
+    /// Writes the configuration for a replica with the given `roles`, such as `api,notifier`, in
+    /// the subdirectory `name`.
     pub fn prepare_replica(
         place: &Place,
         smtp: &str,
@@ -40,6 +41,7 @@ impl ControlPlane {
         let (http, link) = (ReservedPort::reserve()?, ReservedPort::reserve()?);
         let dir = place.dir.join(name);
         std::fs::create_dir_all(&dir).with_context(|| format!("making {}", dir.display()))?;
+
         let config = dir.join("control-plane.toml");
         let database = dir.join("control-plane.db");
         let text = format!(
@@ -70,17 +72,18 @@ allow = ["127.0.0.0/8"]
             database = toml_text(&format!("sqlite://{}", database.display())),
             keys = toml_text(&dir.join("keys").display().to_string()),
         );
+
         std::fs::write(&config, text).with_context(|| format!("writing {}", config.display()))?;
         let (place, name, roles) = (place.clone(), name.to_owned(), roles.map(str::to_owned));
         Ok(Self { place, name, roles, config, http, link, process: None })
     }
 
-    /// Sets another program for the next start.
+    /// Sets the binary to use the next time the control plane starts.
     pub fn replace_program(&mut self, program: PathBuf) {
         self.place.binaries.control_plane = program;
     }
 
-    /// Sets the roles for the next start, such as `api,notifier`. `None` means all.
+    /// Sets the roles for the next start, such as `api,notifier`. `None` enables all roles.
     pub fn set_roles(&mut self, roles: Option<&str>) {
         self.roles = roles.map(str::to_owned);
     }
@@ -90,7 +93,7 @@ allow = ["127.0.0.0/8"]
         self.place.control_plane_env.push((name.to_owned(), value.to_owned()));
     }
 
-    /// Starts it and waits until it is ready.
+    /// Starts the control plane and waits until it is ready.
     pub async fn start(&mut self) -> Result<()> {
         let config = self.config.display().to_string();
         let mut arguments = vec!["serve", "--config", &config];
@@ -107,15 +110,17 @@ allow = ["127.0.0.0/8"]
         self.wait_until_ready().await
     }
 
-    /// Runs another command of the program with the same configuration, and returns its output.
+    /// Runs a subcommand with this control plane's configuration, and returns its output.
     pub async fn run(&self, arguments: &[&str], env: &[(&str, &str)]) -> Result<String> {
         let name = format!("{}-{}", self.name, arguments.first().copied().unwrap_or_default());
         let config = self.config.display().to_string();
         let arguments: Vec<&str> = arguments.iter().copied().chain(["--config", &config]).collect();
+
         let mut all = self.place.control_plane_env.clone();
         all.extend(env.iter().map(|(name, value)| ((*name).to_owned(), (*value).to_owned())));
         let (program, log) = (&self.place.binaries.control_plane, self.place.log(&name));
         let status = Process::start(&name, program, &arguments, &all, &log)?.wait().await?;
+
         let said = std::fs::read_to_string(&log).context("reading its output")?;
         if !status.success() {
             bail!("{name} ended with {status}: {said}");
@@ -141,27 +146,27 @@ allow = ["127.0.0.0/8"]
         .with_context(|| process.last_words())
     }
 
-    /// The URL of the API and the console.
+    /// Returns the base URL of the API and the console.
     pub fn url(&self) -> String {
         format!("http://{}", self.http.address())
     }
 
-    /// The `host:port` that agents connect to.
+    /// Returns the `host:port` that agents connect to.
     pub fn link(&self) -> String {
         self.link.address()
     }
 
-    /// Its SQLite file.
+    /// Returns the path of the SQLite database.
     pub fn database(&self) -> PathBuf {
         self.place.dir.join(&self.name).join("control-plane.db")
     }
 
-    /// Its process, while it runs.
+    /// Returns the control plane's process, if it is running.
     pub fn process(&mut self) -> Option<&mut Process> {
         self.process.as_mut()
     }
 
-    /// Asks it to end. False if it had to be killed.
+    /// Stops the control plane gracefully. Returns `false` if it had to be killed.
     pub async fn terminate(&mut self) -> Result<bool> {
         match self.process.take() {
             Some(process) => process.terminate().await,
@@ -169,7 +174,7 @@ allow = ["127.0.0.0/8"]
         }
     }
 
-    /// `kill -9`.
+    /// Kills the control plane with SIGKILL.
     pub async fn kill(&mut self) -> Result<()> {
         match self.process.take() {
             Some(process) => process.kill().await,

@@ -1,7 +1,7 @@
 //! Runs a control plane and agents on one machine, for the demo and the end-to-end tests.
 //!
-//! These are the programs that people install, with real configuration files. The agents
-//! enrol with tokens and connect by QUIC over loopback.
+//! The fleet uses the production binaries with real configuration files. Agents enrol with tokens
+//! and connect over QUIC on loopback.
 
 mod agent;
 mod binaries;
@@ -16,20 +16,20 @@ pub use process::Process;
 
 use std::path::PathBuf;
 
-/// The programs, the folder and the settings of a fleet.
+/// The binaries, working directory and settings shared by a fleet's processes.
 #[derive(Debug, Clone)]
 pub struct Place {
     pub binaries: Binaries,
-    /// The folder for configuration, databases, keys, spools and logs.
+    /// Directory for configuration files, databases, keys, spools and logs.
     pub dir: PathBuf,
-    /// Settings of the control plane, as environment variables.
+    /// Environment variables to set for the control plane.
     pub control_plane_env: Vec<(String, String)>,
-    /// Settings of every agent, as environment variables.
+    /// Environment variables to set for every agent.
     pub agent_env: Vec<(String, String)>,
 }
 
 impl Place {
-    /// A fleet in `dir` with the default settings.
+    /// Creates a configuration with default settings, rooted at `dir`.
     pub fn new(binaries: Binaries, dir: PathBuf) -> Self {
         Self { binaries, dir, control_plane_env: Vec::new(), agent_env: Vec::new() }
     }
@@ -39,7 +39,7 @@ impl Place {
     }
 }
 
-/// `text` as a TOML string.
+/// Quotes and escapes `text` as a TOML string.
 fn toml_text(text: &str) -> String {
     format!("\"{}\"", text.replace('\\', "\\\\").replace('"', "\\\""))
 }

@@ -1,4 +1,4 @@
-//! Runs a program, writes its log to a file, and sends signals to it.
+//! Spawns and signals child processes, capturing their output in a log file.
 
 use anyhow::{Context, Result};
 use rustix::process::{Pid, Signal, kill_process};
@@ -8,9 +8,9 @@ use std::process::{ExitStatus, Stdio};
 use std::time::Duration;
 use tokio::process::{Child, Command};
 
-/// Time after SIGTERM until a program is killed.
+/// How long to wait after SIGTERM before killing a process.
 const STOP_WITHIN: Duration = Duration::from_secs(15);
-/// Environment variables that would change the settings of the programs.
+/// Environment variables that aren't inherited, because they would override the child's settings.
 const OWN_VARIABLES: [&str; 7] = [
     "DATABASE_URL",
     "JWT_SECRET",
@@ -20,10 +20,10 @@ const OWN_VARIABLES: [&str; 7] = [
     "SCHEDULER_PORT",
     "NOTIFIER_PORT",
 ];
-/// Lines of the log that an error quotes.
+/// Number of log lines to include in an error message.
 const QUOTED_LINES: usize = 15;
 
-/// A running program. It is killed when it is dropped.
+/// A child process, which is killed on drop.
 #[derive(Debug)]
 pub struct Process {
     name: String,
@@ -32,8 +32,10 @@ pub struct Process {
 }
 
 impl Process {
-    /// Starts `program`, and appends its output to `log`. It gets the environment of this
-    /// process without variables that change its settings, and `env`.
+    /// Spawns `binary` and appends its output to `log`.
+    ///
+    /// The child inherits the current environment, except for variables that would change its
+    /// settings. The variables in `env` are then added.
     pub fn start(
         name: &str,
         program: &Path,
@@ -50,6 +52,7 @@ impl Process {
             .append(true)
             .open(log)
             .with_context(|| format!("opening {}", log.display()))?;
+
         let mut command = Command::new(program);
         for (variable, _) in std::env::vars_os() {
             let text = variable.to_string_lossy();
@@ -57,6 +60,7 @@ impl Process {
                 command.env_remove(&variable);
             }
         }
+
         let child = command
             .args(arguments)
             .envs(env.iter().map(|(name, value)| (name, value)))
@@ -69,17 +73,17 @@ impl Process {
         Ok(Self { name: name.to_owned(), log: log.to_owned(), child })
     }
 
-    /// Its process id. `None` after [`Self::wait`] or [`Self::ended`] has seen its end.
+    /// Returns the process ID, or `None` once [`Self::wait`] or [`Self::try_wait`] has observed the
+    /// exit.
     pub fn id(&self) -> Option<u32> {
         self.child.id()
     }
 
-    /// The file with its log.
     pub fn log(&self) -> &Path {
         &self.log
     }
 
-    /// Sends a signal if it still runs.
+    /// Sends a signal to the process, if it is still running.
     pub fn signal(&self, signal: Signal) -> Result<()> {
         let id = self.child.id().and_then(|id| i32::try_from(id).ok()).and_then(Pid::from_raw);
         match id {
@@ -89,17 +93,18 @@ impl Process {
         }
     }
 
-    /// Waits until it ends by itself.
+    /// Waits for the process to exit.
     pub async fn wait(&mut self) -> Result<ExitStatus> {
         self.child.wait().await.with_context(|| format!("waiting for {}", self.name))
     }
 
-    /// Its exit status, if it has ended.
+    /// Returns the exit status if the process has exited, without blocking.
     pub fn ended(&mut self) -> Result<Option<ExitStatus>> {
         self.child.try_wait().with_context(|| format!("checking whether {} runs", self.name))
     }
 
-    /// Sends SIGTERM, and kills it if it does not end in time. False if it had to be killed.
+    /// Sends SIGTERM, followed by SIGKILL if the process doesn't exit in time. Returns `false` if
+    /// it had to be killed.
     pub async fn terminate(mut self) -> Result<bool> {
         self.signal(Signal::TERM)?;
         match tokio::time::timeout(STOP_WITHIN, self.child.wait()).await {
@@ -108,12 +113,12 @@ impl Process {
         }
     }
 
-    /// `kill -9`, and waits for its end.
+    /// Sends SIGKILL and waits for the process to exit.
     pub async fn kill(mut self) -> Result<()> {
         self.child.kill().await.with_context(|| format!("killing {}", self.name))
     }
 
-    /// The last lines of its log, for an error message.
+    /// Returns the last lines of the log, for use in an error message.
     pub fn last_words(&self) -> String {
         let text = std::fs::read(&self.log).unwrap_or_default();
         let text = String::from_utf8_lossy(&text);

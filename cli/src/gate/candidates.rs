@@ -1,4 +1,4 @@
-//! Finds the monitors of a test, among the stored ones or in files for `apply`.
+//! Finds the monitors to test, either on the control plane or in resource files.
 
 use crate::client::{Client, Monitor};
 use crate::code::kind::{Kind, rename_field};
@@ -11,13 +11,13 @@ use hyperverge_protocol::json::{Document, Draft};
 use serde_json::Value;
 use std::collections::BTreeSet;
 
-/// A monitor that a test can choose.
+/// A monitor that can be selected for a test run.
 #[derive(Debug)]
 pub(super) struct Candidate {
     pub(super) name: String,
-    /// `file:line`, or empty for a stored monitor.
+    /// Where the monitor is defined, as `file:line`. Empty for a stored monitor.
     pub(super) place: String,
-    /// Its fields, as the API takes them.
+    /// The monitor's fields, in the API's format.
     pub(super) spec: Value,
 }
 
@@ -28,7 +28,7 @@ pub(super) async fn stored(client: &Client, labels: &LabelFilter) -> Result<Vec<
     labels.monitors(client).await?.into_iter().map(candidate).collect()
 }
 
-/// The monitors and the secrets among the resources of files.
+/// Extracts the monitors and secrets from `resources`.
 pub(super) fn among(resources: Vec<Resource>) -> Result<(Vec<Candidate>, Vec<NewNamedSecret>)> {
     let (secrets, others): (Vec<_>, Vec<_>) =
         resources.into_iter().partition(|it| Kind::of(&it.fields) == Some(Kind::Secret));
@@ -43,11 +43,13 @@ pub(super) fn among(resources: Vec<Resource>) -> Result<(Vec<Candidate>, Vec<New
             Document::parse(fields.to_string().as_bytes()).ok().and_then(|it| it.draft().ok());
         draft.and_then(|it: Draft<NewNamedSecret>| it.judge(Vec::new()).ok()).ok_or_else(problems)
     };
+
     let monitors = others.into_iter().filter_map(|resource| monitor(resource).transpose());
     Ok((monitors.collect::<Result<_>>()?, secrets.into_iter().map(secret).collect::<Result<_>>()?))
 }
 
-/// The monitors with one of the names or with all labels. Without names and labels, all monitors.
+/// Selects the monitors that match one of `names` or all of `labels`. If both are empty, all
+/// monitors are selected.
 pub(super) fn choose(
     mut all: Vec<Candidate>,
     names: &[String],
@@ -57,6 +59,7 @@ pub(super) fn choose(
         let id = one.spec["id"].as_str().map(str::to_owned);
         id.into_iter().chain([Kind::Monitor.stored_name(&one.name)])
     };
+
     let known: BTreeSet<_> = all.iter().flat_map(keys).collect();
     let wanted: BTreeSet<_> = names.iter().map(|name| Kind::Monitor.stored_name(name)).collect();
     if let Some(name) = wanted.difference(&known).next() {
@@ -68,6 +71,7 @@ pub(super) fn choose(
     if all.is_empty() {
         return Err(not_found("the files have no monitor").into());
     }
+
     let uses_labels = names.is_empty() || !labels.is_empty();
     all.retain(|one| {
         (uses_labels && labels.matches(&one.spec)) || keys(one).any(|key| wanted.contains(&key))
@@ -79,9 +83,10 @@ fn monitor(Resource { place, fields: mut spec, .. }: Resource) -> Result<Option<
     match Kind::of(&spec) {
         Some(Kind::Monitor) => {}
         Some(_) => return Ok(None),
-        // It may be a mistyped monitor, and a gate must not pass without it.
+        // An unknown kind may be a misspelt `Monitor`, and the gate must not pass by skipping it.
         None => bail!("{place}: kind {}", Kind::rule()),
     }
+
     if let Some(fields) = spec.as_object_mut() {
         fields.retain(|field, _| field != "kind" && field != "renamed_from");
     }
@@ -90,6 +95,7 @@ fn monitor(Resource { place, fields: mut spec, .. }: Resource) -> Result<Option<
     for (_, value) in labels.filter(|(_, value)| value.is_number() || value.is_boolean()) {
         *value = Value::String(value.to_string());
     }
+
     let name = spec.get("name").and_then(Value::as_str).unwrap_or_default().to_owned();
     Ok(Some(Candidate { name, place, spec }))
 }

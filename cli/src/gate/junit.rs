@@ -1,4 +1,4 @@
-//! Writes the results of a test as JUnit XML, with a test case for each monitor.
+//! Writes test results as JUnit XML, with one test case per monitor.
 
 use super::report::{Counts, Report, State, reasons, word};
 use crate::print::plain_lines;
@@ -6,7 +6,8 @@ use anyhow::{Context, Result};
 use hyperverge_api_types::{CheckResult, TestedMonitor};
 use std::path::Path;
 
-/// `error` says why the test did not end. It becomes a test case of its own.
+/// Writes the report to `file`. If the run didn't complete, `error` is added as a separate test
+/// case.
 pub(super) fn write(file: &Path, report: &Report, error: Option<&str>) -> Result<()> {
     let folder = file.parent().unwrap_or(Path::new(""));
     std::fs::create_dir_all(folder)
@@ -20,6 +21,7 @@ fn document(report: &Report, error: Option<&str>) -> String {
     let mut cases: Vec<_> = items.into_iter().map(monitor).collect();
     let error_case = |text| case("hyperverge test", 0, &element("error", text, text));
     cases.extend(error.map(error_case));
+
     let Counts { failed, skipped, .. } = report.counts();
     let (tests, errors) = (cases.len(), usize::from(error.is_some()));
     let counts = format!(r#"tests="{tests}" failures="{failed}" errors="{errors}""#);
@@ -57,7 +59,8 @@ fn element(tag: &str, message: &str, text: &str) -> String {
     format!(r#"<{tag} message="{}">{}</{tag}>"#, escaped(message), escaped(text))
 }
 
-/// XML has no way to write most control characters, U+FFFE and U+FFFF.
+/// Escapes `text` for XML, replacing characters that XML can't represent: most control characters,
+/// U+FFFE and U+FFFF.
 fn escaped(text: &str) -> String {
     let text = plain_lines(text).replace(['\u{fffe}', '\u{ffff}'], " ");
     text.replace('&', "&amp;").replace('<', "&lt;").replace('>', "&gt;").replace('"', "&quot;")

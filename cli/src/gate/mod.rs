@@ -1,4 +1,5 @@
-//! `hyperverge test`: a deployment gate. It checks many monitors now, and stores nothing.
+//! The `hyperverge test` command, a deployment gate that runs a set of monitors immediately without
+//! storing the results.
 
 mod candidates;
 mod junit;
@@ -24,22 +25,23 @@ use std::path::PathBuf;
 use std::process::ExitCode;
 use std::time::Duration;
 
-/// The limits of `--for` and `--every`.
+/// Minimum value of `--for` and `--every`.
 const SHORTEST: Span = Span::from_secs(1);
+/// Maximum value of `--for` and `--every`.
 const LONGEST: Span = Span::from_secs(24 * 3_600);
 
-/// Options of `hyperverge test`.
+/// Arguments for `hyperverge test`.
 #[derive(Debug, clap::Args)]
 pub struct Options {
     #[command(flatten)]
     selection: selection::Options,
-    /// Check this address instead. It replaces scheme, host and port of each target that is a URL.
+    /// Run the checks against this URL, replacing the scheme, host and port of every URL target.
     #[arg(long, value_name = "URL")]
     base_url: Option<String>,
-    /// Repeat the checks for this long, such as 5m. The first failure ends the test.
+    /// Repeat the checks for this long, such as 5m. The test stops at the first failure.
     #[arg(long = "for", value_name = "TIME", value_parser = duration)]
     duration: Option<Duration>,
-    /// The pause between two rounds of --for.
+    /// Delay between rounds when using --for.
     #[arg(long, value_name = "TIME", value_parser = duration, default_value = "10s", requires = "duration")]
     every: Duration,
     /// Write the results to this file, as JUnit XML.
@@ -59,21 +61,25 @@ fn duration(text: &str) -> Result<Duration, String> {
 
 pub(crate) async fn run(options: Options) -> Result<ExitCode> {
     let mut report = Report::default();
-    // A test that is killed must not leave the file of an earlier one that passed.
+    // Write a failing report first, so that a killed run can't leave behind an earlier passing
+    // report.
     if let Some(file) = &options.junit {
         junit::write(file, &report, Some("the test has not ended"))?;
     }
+
     let ended = test(&options, &mut report).await;
     if let Some(file) = &options.junit {
         let error = ended.as_ref().err().map(|error| format!("{error:#}"));
         junit::write(file, &report, error.as_deref())?;
     }
+
     ended?;
     options.output.printed(&json!(report));
     Ok(exit_code(report.passed))
 }
 
-/// Checks the monitors among `resources` once. Returns why each one is not up, by its name.
+/// Runs the monitors in `resources` once, and returns the reason for each failure, keyed by monitor
+/// name.
 pub(crate) async fn failures(
     client: &Client,
     resources: Vec<Resource>,
@@ -83,15 +89,19 @@ pub(crate) async fn failures(
     for request in &Selection::written(monitors, &secrets).requests {
         round::send(client, request, |item| items.push(item)).await?;
     }
+
     let why = |item: &TestedMonitor| {
         report::reasons(item).into_iter().next().unwrap_or_else(|| report::word(item))
     };
     let is_unknown = |item: &&TestedMonitor| {
         item.check.as_ref().is_some_and(|it| it.verdict.is(Verdict::Unknown))
     };
-    if let Some(first) = items.first().filter(|_| items.iter().all(|item| is_unknown(&item))) {
+    if let Some(first) = items.first()
+        && items.iter().all(|item| is_unknown(&item))
+    {
         bail!("no agent could check the monitors: {}", why(first));
     }
+
     items.retain(|item| State::of(item) == State::Failed);
     Ok(items.iter().map(|item| (item.name.clone(), why(item))).collect())
 }
@@ -104,7 +114,7 @@ async fn test(options: &Options, report: &mut Report) -> Result<()> {
     repeat(options.duration, options.every, round).await
 }
 
-/// Checks each monitor once. Returns whether all are up.
+/// Runs each selected monitor once, and returns `true` if none failed.
 async fn next_round(
     client: &Client,
     selection: &Selection,
@@ -120,6 +130,7 @@ async fn next_round(
         })
         .await?;
     }
+
     let counts = report.counts();
     if counts.skipped == report.items.len() {
         return Err(not_found("no monitor to check: each one was skipped").into());
@@ -129,7 +140,7 @@ async fn next_round(
     Ok(report.passed)
 }
 
-/// Runs rounds until one fails. The last round begins when `duration` is over.
+/// Runs rounds until one fails or `duration` elapses. A final round starts when `duration` elapses.
 async fn repeat(
     duration: Option<Duration>,
     pause: Duration,

@@ -11,7 +11,8 @@ pub(super) struct Progress {
 }
 
 impl Progress {
-    /// Prints the result that comes next in `report`. After the first round, it prints only failures.
+    /// Prints a result that is about to be added to `report`. After the first round, only failures
+    /// are printed.
     pub(super) fn monitor(self, report: &Report, total: usize, item: &TestedMonitor) {
         if report.rounds > 1 && State::of(item) != State::Failed {
             return;
@@ -33,7 +34,8 @@ impl Progress {
         self.line(&format!("Round {round} {result}: {up} up, {failed} not up, {skipped} skipped"));
     }
 
-    /// With JSON or YAML, standard output has only the report.
+    /// Prints a progress line. With JSON or YAML output it goes to standard error, leaving standard
+    /// output for the report.
     fn line(self, text: &str) {
         if self.output.is_table() { print::line(text) } else { print::aside(text) }
     }

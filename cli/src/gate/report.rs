@@ -1,11 +1,11 @@
-//! The results of a test, and what each means for the gate.
+//! Test results, and their classification as passed, failed or skipped.
 
 use hyperverge_api_types::{Check, TestedMonitor};
 use hyperverge_control_core::correlation::Verdict;
 use hyperverge_protocol::outcome::Outcome;
 use serde::Serialize;
 
-/// What `-o json` prints.
+/// The result of a test run, as printed by `-o json`.
 #[derive(Debug, Default, Serialize)]
 pub(super) struct Report {
     pub(super) passed: bool,
@@ -40,7 +40,7 @@ pub(super) enum State {
 }
 
 impl State {
-    /// A result that this version does not understand fails.
+    /// Classifies a result. Results that this version doesn't recognise count as failures.
     pub(super) fn of(item: &TestedMonitor) -> Self {
         match &item.check {
             _ if !item.errors.is_empty() => Self::Failed,
@@ -51,7 +51,7 @@ impl State {
     }
 }
 
-/// The result in one word.
+/// Returns a one-word label for the result.
 pub(super) fn word(item: &TestedMonitor) -> String {
     match (&item.check, State::of(item)) {
         (_, State::Skipped) => "skipped".to_owned(),
@@ -60,7 +60,7 @@ pub(super) fn word(item: &TestedMonitor) -> String {
     }
 }
 
-/// A line for each error, and for each region whose check is missing or not good.
+/// Returns one line for each error, and for each region whose check is missing or didn't succeed.
 pub(super) fn reasons(item: &TestedMonitor) -> Vec<String> {
     let mut lines: Vec<_> = item.errors.iter().map(ToString::to_string).collect();
     lines.extend(item.skipped.clone());
@@ -80,7 +80,7 @@ pub(super) mod tests {
     use hyperverge_api_types::Word;
     use hyperverge_protocol::problem::FieldProblem;
 
-    /// A monitor with a verdict, or without any result.
+    /// Builds a result with the given verdict, or without a check if `verdict` is `None`.
     pub(in crate::gate) fn tested(name: &str, verdict: Option<&str>) -> TestedMonitor {
         let check = verdict.map(|word| Check {
             verdict: Word::parse(word.to_owned()),

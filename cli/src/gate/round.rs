@@ -1,4 +1,4 @@
-//! Sends one request of a round, and makes sure that its answer is complete.
+//! Sends one test request and verifies that the streamed response is complete.
 
 use crate::client::{Client, ClientError, Patience};
 use crate::session::{not_found, typed};
@@ -6,7 +6,7 @@ use anyhow::Result;
 use hyperverge_api_types::{NewTest, TestResult, TestedMonitor};
 use serde_json::json;
 
-/// Gives `each` the result of every monitor as it arrives.
+/// Sends `request`, and calls `on_result` for each monitor as its result arrives.
 pub(super) async fn send(
     client: &Client,
     request: &NewTest,
@@ -21,12 +21,14 @@ pub(super) async fn send(
         }
         Err(error) => unreadable = Some(error),
     };
+
     match client.post_lines("tests", &json!(request), Patience::GATE, read).await {
         Err(error) if error.is_unknown_path() => {
             Err(not_found("this control plane is too old for `hyperverge test`; upgrade it"))
         }
         answer => answer,
     }?;
+
     match unreadable {
         Some(error) => Err(error),
         None if received == 0 || Some(received) != expected => Err(ClientError::Incomplete.into()),
@@ -39,7 +41,7 @@ mod tests {
     use super::*;
     use axum::{Router, routing::post};
 
-    /// The number of results, if a control plane answers with `lines`.
+    /// Returns the number of results received from a mock server that responds with `lines`.
     async fn results(lines: String) -> Result<usize> {
         rustls::crypto::ring::default_provider().install_default().ok();
         let listener = tokio::net::TcpListener::bind("127.0.0.1:0").await?;

@@ -1,4 +1,4 @@
-//! Chooses the monitors of a test, and splits them into requests.
+//! Selects the monitors to test, and splits them into requests.
 
 use super::candidates::{self, Candidate};
 use crate::client::Client;
@@ -10,29 +10,32 @@ use hyperverge_control_core::secrets::named;
 use std::collections::{BTreeMap, BTreeSet};
 use std::path::PathBuf;
 
-/// The bytes of the monitors in one request. The control plane accepts 1 MB.
+/// Maximum total size of the monitors in one request, leaving headroom below the control plane's 1
+/// MB limit.
 const REQUEST_BYTES: usize = 900_000;
 
 #[derive(Debug, clap::Args)]
 #[group(id = "selection", required = true, multiple = true)]
 pub(super) struct Options {
-    /// Names of monitors.
+    /// Names of the monitors to test.
     #[arg(value_name = "MONITOR")]
     names: Vec<String>,
-    /// Also the monitors with this label, such as service=shop. If it repeats, all must match.
+    /// Also test monitors with this label, such as service=shop. If repeated, all labels must
+    /// match.
     #[arg(long, value_name = "NAME=VALUE")]
     label: Vec<String>,
-    /// Take the monitors from this file or folder, instead of the stored ones. `-` is standard input.
+    /// Read the monitors from this file or directory instead of the control plane. Use `-` for
+    /// standard input.
     #[arg(short, long, value_name = "PATH")]
     file: Vec<PathBuf>,
 }
 
-/// The monitors of a test. They stay the same in each round.
+/// The monitors to test, which are the same in every round.
 #[derive(Debug, Default)]
 pub(super) struct Selection {
     pub(super) requests: Vec<NewTest>,
     pub(super) count: usize,
-    /// `file:line` by the name of a monitor.
+    /// Maps each monitor's name to its `file:line`.
     places: BTreeMap<String, String>,
 }
 
@@ -53,6 +56,7 @@ impl Selection {
             let (monitors, secrets) = candidates::among(read::all(file)?)?;
             Self::written(candidates::choose(monitors, names, &labels)?, &secrets)
         };
+
         for request in &mut selection.requests {
             request.base_url = base_url.map(str::to_owned);
         }
@@ -65,7 +69,8 @@ impl Selection {
         Self { requests, count: names.len(), places: BTreeMap::new() }
     }
 
-    /// Each request has the `secrets` that its monitors name.
+    /// Splits monitor specs into requests, each of which includes only the `secrets` that its
+    /// monitors reference.
     pub(super) fn written(monitors: Vec<Candidate>, secrets: &[NewNamedSecret]) -> Self {
         let mut selection = Self { count: monitors.len(), ..Self::default() };
         let mut bytes = 0;
@@ -83,6 +88,7 @@ impl Selection {
                 }
             }
         }
+
         for request in &mut selection.requests {
             let texts: Vec<String> = request.specs.iter().map(ToString::to_string).collect();
             let used: BTreeSet<String> = texts.iter().flat_map(|text| named::names(text)).collect();
@@ -93,7 +99,7 @@ impl Selection {
         selection
     }
 
-    /// Puts the file and line of a monitor before its errors.
+    /// Prefixes a monitor's errors with its file and line.
     pub(super) fn locate(&self, item: &mut TestedMonitor) {
         let Some(place) = self.places.get(&item.name) else { return };
         for error in &mut item.errors {

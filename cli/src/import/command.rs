@@ -1,66 +1,69 @@
-//! The arguments of `hyperverge import`.
+//! Arguments for `hyperverge import`.
 
 use hyperverge_import::{curl, openapi, postman};
 use std::path::PathBuf;
 
-/// What to import from.
+/// The format to import from.
 #[derive(Debug, clap::Subcommand)]
 pub enum Command {
-    /// Convert a backup (JSON) or the database (kuma.db) of Uptime Kuma.
+    /// Convert an Uptime Kuma JSON backup or database (kuma.db).
     UptimeKuma {
         file: PathBuf,
         #[command(flatten)]
         into: Into,
     },
-    /// Convert a configuration of Gatus.
+    /// Convert a Gatus configuration.
     Gatus {
-        /// Files or folders, also with Helm values or ConfigMaps.
+        /// Configuration files or directories. Helm values and ConfigMaps are also supported.
         #[arg(required = true, value_name = "PATH")]
         paths: Vec<PathBuf>,
         #[command(flatten)]
         into: Into,
     },
-    /// Convert a file of the openstatus command line.
+    /// Convert an openstatus CLI configuration file.
     Openstatus {
         file: PathBuf,
         #[command(flatten)]
         into: Into,
     },
-    /// Convert the modules of blackbox_exporter, and the Prometheus configuration that uses them.
+    /// Convert blackbox_exporter modules and the Prometheus configuration that uses them.
     Blackbox {
-        /// A file or folder, also with Helm values, ConfigMaps or Probe resources.
+        /// A configuration file or directory. Helm values, ConfigMaps and Probe resources are also
+        /// supported.
         path: PathBuf,
-        /// More of them, such as the configuration of Prometheus.
+        /// Additional files or directories, such as the Prometheus configuration.
         more: Vec<PathBuf>,
         #[command(flatten)]
         into: Into,
     },
-    /// Write a monitor for each GET operation of a Swagger 2.0, OpenAPI 3.0 or 3.1 document.
+    /// Generate a monitor for each GET operation in a Swagger 2.0, OpenAPI 3.0 or OpenAPI 3.1
+    /// document.
     Openapi {
-        /// The document, as JSON or YAML: a file or a URL.
+        /// Path or URL of the JSON or YAML document.
         file: String,
         #[command(flatten)]
         options: openapi::Options,
         #[command(flatten)]
         into: Repeatable,
     },
-    /// Write monitors and flows for the requests of a Postman collection. No script is run.
+    /// Generate monitors and flows from the requests in a Postman collection. Scripts are never
+    /// executed.
     Postman {
-        /// The collection, of version 2.1.
+        /// The collection file, in v2.1 format.
         file: PathBuf,
         #[command(flatten)]
         options: postman::Options,
         #[command(flatten)]
         into: Repeatable,
     },
-    /// Write a monitor for each URL of a plain list or a CSV file.
+    /// Generate a monitor for each URL in a plain list or CSV file.
     Urls {
-        /// `-` is standard input.
+        /// The file to read, or `-` for standard input.
         file: PathBuf,
         #[command(flatten)]
         into: Into,
     },
-    /// Write a monitor for a curl command, such as one that a browser has copied.
+    /// Generate a monitor from a curl command, such as one copied from a browser.
     Curl {
         #[command(flatten)]
         options: curl::Options,
@@ -69,23 +72,23 @@ pub enum Command {
     },
 }
 
-/// Where to write the files.
+/// Output options for an import.
 #[derive(Debug, clap::Args)]
 pub struct Into {
-    /// Write a file for each monitor into this folder, instead of printing all.
+    /// Write one file per monitor to this directory, instead of printing to standard output.
     #[arg(long, value_name = "FOLDER")]
     pub(super) into: Option<PathBuf>,
-    /// Check each new monitor once, and write those that fail as paused. It needs a control plane.
+    /// Run each new monitor once, and pause those that fail. Requires a control plane.
     #[arg(long = "try")]
     pub(super) tries: bool,
 }
 
-/// Where to write an import that can be repeated.
+/// Output options for an import that can be rerun to pick up changes.
 #[derive(Debug, clap::Args)]
 pub struct Repeatable {
     #[command(flatten)]
     pub(super) into: Into,
-    /// Accept a server or token URL that the last import into this folder did not have.
+    /// Accept a server or token URL that wasn't in the previous import into this directory.
     #[arg(long, value_name = "URL", requires = "into")]
     pub(super) confirm: Vec<String>,
 }

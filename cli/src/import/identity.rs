@@ -1,4 +1,4 @@
-//! What tells one API from another.
+//! Identifies an imported API, so that a later import can be matched to it.
 
 use std::path::{Path, absolute};
 use url::Url;
@@ -7,9 +7,9 @@ use url::Url;
 pub(super) struct Identity {
     pub(super) format: &'static str,
     pub(super) title: String,
-    /// A URL or a path.
+    /// The URL or path of the imported document.
     pub(super) source: String,
-    /// `--prefix`.
+    /// The value of `--prefix`.
     pub(super) prefix: Option<String>,
 }
 
@@ -23,7 +23,8 @@ impl Identity {
         Self { format, title: title.to_owned(), source: source.to_owned(), prefix }
     }
 
-    /// Gives the source a form that is the same in each copy of a repository.
+    /// Normalises `source` so that it is the same in every clone of a repository. Paths become
+    /// relative to `dir`.
     pub(super) fn seen_from(self, folder: &Path) -> Self {
         let relative = || {
             let folder = Url::from_directory_path(absolute(folder).ok()?).ok()?;
@@ -35,7 +36,7 @@ impl Identity {
     }
 }
 
-/// A URL without its user, password and query.
+/// Formats a URL without its username, password or query string.
 pub(super) fn without_secrets(url: &Url) -> String {
     format!("{}{}", url.origin().ascii_serialization(), url.path())
 }

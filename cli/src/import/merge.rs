@@ -1,4 +1,4 @@
-//! Joins what an import makes today with what people have edited, field by field.
+//! A field-by-field three-way merge of a new import with manual edits.
 
 use hyperverge_import::minimal::FREE_FORM;
 use hyperverge_import::name::hash;
@@ -8,13 +8,14 @@ use std::collections::{BTreeMap, BTreeSet};
 #[derive(Debug, Default, PartialEq)]
 pub(super) struct Merged {
     pub(super) fields: Value,
-    /// The fields that follow the source.
+    /// Fields that were updated to match the source.
     pub(super) changed: Vec<String>,
-    /// The edited fields that the source has changed too. They keep the edit.
+    /// Fields that changed both locally and in the source. The local edit is kept.
     pub(super) conflicts: Vec<String>,
 }
 
-/// A short hash of each field, such as `target=0a1b2c`. It shows later which of them were edited.
+/// Returns a short hash of each field, such as `target=0a1b2c`, which a later import uses to detect
+/// edits.
 pub(super) fn fingerprints(resource: &Value) -> String {
     let each = leaves(resource)
         .into_iter()
@@ -22,8 +23,10 @@ pub(super) fn fingerprints(resource: &Value) -> String {
     each.collect::<Vec<_>>().join(" ")
 }
 
-/// `written` has the [`fingerprints`] of the last import. Without them, the source wins, and only
-/// added fields outside `http` count as edits.
+/// Merges `new` into `current`, using the previous import's [`fingerprints`] to detect edits.
+///
+/// Without fingerprints, `new` takes precedence, and only fields added outside `http` are treated
+/// as edits.
 pub(super) fn merge(written: Option<&str>, present: &Value, new: &Value) -> Merged {
     let base: BTreeMap<&str, &str> = written
         .unwrap_or_default()
@@ -31,6 +34,7 @@ pub(super) fn merge(written: Option<&str>, present: &Value, new: &Value) -> Merg
         .filter_map(|it| it.rsplit_once('='))
         .collect();
     let (present, new) = (leaves(present), leaves(new));
+
     let mut merged = Merged { fields: Map::new().into(), ..Merged::default() };
     for path in present.keys().chain(new.keys()).collect::<BTreeSet<_>>() {
         let (own, wanted, name) = (present.get(path).copied(), new.get(path).copied(), name(path));
@@ -64,16 +68,18 @@ fn leaves(resource: &Value) -> BTreeMap<Vec<&str>, &Value> {
     let (mut leaves, mut open) = (BTreeMap::new(), vec![(Vec::new(), resource)]);
     while let Some((path, value)) = open.pop() {
         let is_whole = path.last().is_some_and(|last| *last == "auth" || FREE_FORM.contains(last));
-        match value.as_object().filter(|_| !is_whole) {
-            Some(fields) => open
-                .extend(fields.iter().map(|(key, it)| ([&path[..], &[key.as_str()]].concat(), it))),
-            None => drop(leaves.insert(path, value)),
+        match value.as_object() {
+            Some(fields) if !is_whole => open.extend(
+                fields.iter().map(|(key, child)| ([&path[..], &[key.as_str()]].concat(), child)),
+            ),
+            _ => drop(leaves.insert(path, value)),
         }
     }
     leaves
 }
 
-/// A field stays out if an edit has made its section something else, such as null.
+/// Sets the field at `path`, unless an edit has replaced one of its parents with a non-object such
+/// as null.
 fn set(resource: &mut Value, path: &[&str], value: &Value) {
     let mut place = Some(resource);
     for key in path {

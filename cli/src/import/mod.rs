@@ -1,13 +1,13 @@
-//! `hyperverge import`: converts monitors of other programs, descriptions of APIs, lists of URLs and
-//! curl commands to files for `apply`.
+//! The `hyperverge import` command, which converts other tools' monitors, API descriptions, URL
+//! lists and curl commands into files for `apply`.
 //!
-//! | step | module |
+//! | Step | Modules |
 //! |---|---|
-//! | read a document and the files that it names | `source` |
-//! | take the choices of the last import into the folder | `state`, `identity` |
-//! | follow the API, and keep what people have edited | `update`, `merge`, `text` |
-//! | check the new monitors | `trial` |
-//! | write the files and the report | `output` |
+//! | Read a document and the files it references | `source` |
+//! | Restore the options of the previous import into the directory | `state`, `identity` |
+//! | Apply API changes while preserving manual edits | `update`, `merge`, `text` |
+//! | Test the new monitors | `trial` |
+//! | Write the files and the report | `output` |
 
 mod command;
 mod identity;
@@ -77,7 +77,8 @@ async fn once(imported: &Imported, into: &Into) -> Result<()> {
     output::write(imported, &files, into.into.as_deref())
 }
 
-/// Converts with the choices of the last import into the folder, and changes its files.
+/// Converts using the options saved by the previous import into the directory, and updates that
+/// import's files.
 async fn repeat<T: Serialize + DeserializeOwned>(
     identity: Identity,
     given: &T,
@@ -85,11 +86,13 @@ async fn repeat<T: Serialize + DeserializeOwned>(
     convert: impl FnOnce(&T) -> Result<Imported>,
 ) -> Result<()> {
     let Some(folder) = &into.into else { return once(&convert(given)?, &into).await };
+
     let identity = identity.seen_from(folder);
     let mut state = State::read(folder, &identity)?;
     let imported = convert(&state.choose(given)?)?;
     output::report(&imported)?;
     state.follow(identity, &imported, &confirm)?;
+
     let mut files = update::files(folder, &mut state, &imported);
     trial::run(&mut files, &into).await?;
     state.note_trials(&files);

@@ -1,5 +1,5 @@
-//! Writes the files and the report of an import. The report goes to standard error, so that
-//! `apply -f -` can read the resources.
+//! Writes an import's files and report. The report goes to standard error, so that the resources
+//! can be piped to `apply -f -`.
 
 use super::text;
 use crate::print::{self, aside};
@@ -11,19 +11,19 @@ use serde_json::Value;
 use std::collections::BTreeSet;
 use std::path::{Path, PathBuf};
 
-/// Begins the comment that says why a monitor is paused.
+/// Prefix of the YAML comment that explains why a monitor is paused.
 const PAUSE: &str = "# Paused by the import, because ";
 
-/// A resource to write.
+/// A resource file to be written.
 #[derive(Debug)]
 pub(super) struct File {
-    /// Without the extension.
+    /// The file name, without its extension.
     pub(super) name: String,
     pub(super) fields: Value,
-    /// The name and the text of the file that it changes.
+    /// Name and contents of the existing file that this one replaces.
     pub(super) old: Option<(String, String)>,
     pub(super) standing: Standing,
-    /// Why this import pauses it.
+    /// The reason that this import pauses the monitor, if it does.
     pub(super) pause: Option<String>,
 }
 
@@ -31,7 +31,7 @@ pub(super) struct File {
 pub(super) enum Standing {
     New,
     Existing,
-    /// It is paused, because its first check has failed.
+    /// The monitor is paused because its test run failed.
     FailedTry,
 }
 
@@ -41,7 +41,7 @@ impl File {
     }
 
     pub(super) fn path(folder: &Path, name: &str) -> PathBuf {
-        // The name may come from an edited file.
+        // Replace slashes, because the name may come from a manually edited file.
         folder.join(format!("{}.yaml", name.replace('/', "-")))
     }
 
@@ -70,7 +70,7 @@ impl File {
     }
 }
 
-/// Prints what was left out. Fails if that is everything.
+/// Prints the skipped items and warnings. Fails if no monitors could be imported.
 pub(super) fn report(imported: &Imported) -> Result<()> {
     for (word, lines) in [("not imported", &imported.left_out), ("warning", &imported.warnings)] {
         lines.iter().for_each(|(whose, what)| aside(&format!("{word}: {whose}: {what}")));
@@ -79,7 +79,7 @@ pub(super) fn report(imported: &Imported) -> Result<()> {
     Ok(())
 }
 
-/// The files of an import that replaces those of the last one.
+/// Builds the output files for an import that overwrites any existing files.
 pub(super) fn files(imported: &Imported, folder: Option<&Path>) -> Vec<File> {
     let mut names = UniqueNames::default();
     let file = |(name, fields): (String, Value)| {
@@ -90,18 +90,20 @@ pub(super) fn files(imported: &Imported, folder: Option<&Path>) -> Vec<File> {
     imported.resources().map(file).collect()
 }
 
-/// Writes the files into `folder`, or else prints them.
+/// Writes the files to `dir`, or prints them if `dir` is `None`.
 pub(super) fn write(imported: &Imported, files: &[File], folder: Option<&Path>) -> Result<()> {
     let mut variables = BTreeSet::new();
     for file in files {
         each_text(&mut file.fields.clone(), &mut |text| variables.extend(required_variables(text)));
     }
+
     match folder {
         Some(folder) => files.iter().try_for_each(|file| save(folder, file))?,
         None => print::text(
             &files.iter().map(|file| format!("---\n{}", file.text())).collect::<String>(),
         ),
     }
+
     for name in variables {
         aside(&format!("set the environment variable {name} for `apply`"));
     }
@@ -116,6 +118,7 @@ fn save(folder: &Path, file: &File) -> Result<()> {
         Ok(_) if file.old.is_none() => aside(&format!("overwritten: {}", path.display())),
         _ => {}
     }
+
     let renamed = file.old.as_ref().filter(|(name, _)| *name != file.name);
     std::fs::create_dir_all(folder)
         .and_then(|()| std::fs::write(&path, text))
@@ -125,7 +128,7 @@ fn save(folder: &Path, file: &File) -> Result<()> {
         .with_context(|| format!("writing {}", path.display()))
 }
 
-/// The names of the variables in a text that have no default.
+/// Returns the names of the variables in `text` that have no default.
 fn required_variables(text: &str) -> Vec<String> {
     let begins = text.match_indices("${").filter(|(at, _)| !text[..*at].ends_with('$'));
     let names = begins.filter_map(|(at, _)| Some(text[at + 2..].split_once('}')?.0));

@@ -1,4 +1,4 @@
-//! Reads a document from a file or a URL, with the files that it names.
+//! Reads a document from a file or URL, along with the files it references.
 
 use crate::client;
 use anyhow::{Context, Result, anyhow, bail, ensure};
@@ -9,11 +9,11 @@ use std::path::Path;
 use std::time::Duration;
 use url::Url;
 
-/// The longest time of one download.
+/// Timeout for one download.
 const TIMEOUT: Duration = Duration::from_secs(60);
 const REDIRECTS: usize = 5;
 
-/// The content of a file. `-` is standard input.
+/// Reads a file, or standard input if `path` is `-`.
 pub(super) fn bytes(path: &Path) -> Result<Vec<u8>> {
     let (mut bytes, most) = (Vec::new(), BYTES as u64 + 1);
     let read = match path.to_str() {
@@ -25,20 +25,24 @@ pub(super) fn bytes(path: &Path) -> Result<Vec<u8>> {
     Ok(bytes)
 }
 
-/// The whole document, and its URL if it has one.
+/// Loads a document and bundles the files it references. Also returns the URL if the document was
+/// downloaded.
 pub(super) async fn document(source: &str) -> Result<(Value, Option<Url>)> {
     let Some(url) = Url::parse(source).ok().filter(|url| matches!(url.scheme(), "http" | "https"))
     else {
         return Ok((from_disk(Path::new(source)).with_context(|| source.to_owned())?, None));
     };
+
     let shown = super::identity::without_secrets(&url);
     let http = client::builder(url.as_str(), TIMEOUT)
         .redirect(reqwest::redirect::Policy::none())
         .build()?;
     let (content, url) = download(&http, url).await.with_context(|| format!("reading {shown}"))?;
     let mut bundle = Bundle::new(&content, url.clone()).context(shown)?;
+
     while let Some(file) = bundle.next_file() {
-        // A file that fails only today would change the monitors.
+        // Only tolerate files that are permanently missing. Ignoring a transient failure would
+        // change the generated monitors.
         let content = match download(&http, file.clone()).await {
             Err(error) if error.is::<Missing>() => Err(error),
             other => Ok(other.with_context(|| format!("reading {}", file.path()))?.0),
@@ -54,8 +58,9 @@ fn from_disk(path: &Path) -> Result<Value> {
     let location = Url::from_file_path(folder.join(whole.file_name().unwrap_or_default()));
     let mut bundle =
         Bundle::new(&content, location.map_err(|()| anyhow!("it has no absolute path"))?)?;
+
     while let Some(file) = bundle.next_file() {
-        // A symbolic link may lead out of the folder.
+        // Resolve symbolic links first, because they could point outside the document's directory.
         let content = match file.to_file_path().ok().and_then(|path| path.canonicalize().ok()) {
             None => Err(anyhow!("it does not exist")),
             Some(real) if real.starts_with(&folder) && real.is_file() => Ok(bytes(&real)?),
@@ -66,17 +71,17 @@ fn from_disk(path: &Path) -> Result<Value> {
     Ok(bundle.into_document())
 }
 
-/// A file that is not at the origin of the document.
+/// An error for a file that doesn't exist at the document's origin.
 #[derive(Debug, thiserror::Error)]
 #[error("{0}")]
 struct Missing(String);
 
-/// Returns the content, and the URL after redirects. They stay at the origin.
+/// Downloads `url`, following only same-origin redirects. Returns the content and the final URL.
 async fn download(http: &reqwest::Client, mut url: Url) -> Result<(Vec<u8>, Url)> {
     for _ in 0..=REDIRECTS {
         let request =
             http.get(url.clone()).header("accept", "application/json, application/yaml, */*");
-        // A URL can hold a password.
+        // Strip the URL from errors, because it may contain a password.
         let mut response = request.send().await.map_err(reqwest::Error::without_url)?;
         let status = response.status();
         let location =

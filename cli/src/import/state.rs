@@ -1,4 +1,5 @@
-//! `.import-PREFIX.yaml`: the choices of an import, and what it has written. `apply` skips hidden files.
+//! The `.import-PREFIX.yaml` state file, which records an import's options and the monitors it
+//! generated. The file is hidden so that `apply` skips it.
 
 use super::identity::Identity;
 use super::output::{File, Standing};
@@ -23,31 +24,32 @@ pub(super) struct State {
     path: PathBuf,
     #[serde(skip)]
     pub(super) prefix: String,
-    /// The options of the command.
+    /// The command-line options saved from previous imports.
     choices: Map<String, Value>,
     format: String,
     title: String,
     source: String,
-    /// The origins and token URLs that get the credentials.
+    /// The origins and token URLs that the monitors send credentials to.
     servers: BTreeSet<String>,
     pub(super) monitors: BTreeMap<String, Written>,
 }
 
-/// A monitor as the import has made it, before any edit.
+/// A record of a monitor as the import generated it, before any manual edits.
 #[derive(Debug, Default, Clone, Serialize, Deserialize)]
 #[serde(default)]
 pub(super) struct Written {
-    /// What the source calls it.
+    /// The name of the corresponding operation or request in the source document.
     pub(super) from: String,
-    /// See [`super::merge::fingerprints`].
+    /// Hashes of the generated fields, from [`super::merge::fingerprints`].
     pub(super) fields: String,
-    /// `--try` has paused it.
+    /// Whether `--try` paused the monitor because its test run failed.
     #[serde(skip_serializing_if = "std::ops::Not::not")]
     pub(super) failed_try: bool,
 }
 
 impl State {
-    /// The state of the import with this prefix, or else of the one with this title and source.
+    /// Loads the state of the import with the same prefix, falling back to one with the same title
+    /// and source.
     pub(super) fn read(folder: &Path, api: &Identity) -> Result<Self> {
         let prefix = name::prefix(api.prefix.as_ref().unwrap_or(&api.title));
         let mut others = Vec::new();
@@ -62,8 +64,11 @@ impl State {
             if state.prefix == prefix {
                 return Ok(state);
             }
-            others.extend((api.prefix.is_none() && state.source == api.source).then_some(state));
+            if api.prefix.is_none() && state.source == api.source {
+                others.push(state);
+            }
         }
+
         let (same, retitled): (Vec<_>, Vec<_>) =
             others.into_iter().partition(|it| it.title == api.title);
         ensure!(
@@ -76,6 +81,7 @@ impl State {
                 "warning: the title: if this API was called \"{title}\", add --prefix {prefix} to keep its monitors"
             ));
         }
+
         let new = || Self {
             path: folder.join(format!("{START}{prefix}.yaml")),
             prefix,
@@ -84,7 +90,7 @@ impl State {
         Ok(same.into_iter().next().unwrap_or_else(new))
     }
 
-    /// Adds the `given` options to the kept ones, and returns all.
+    /// Merges `cli_options` into the saved options, and returns the result.
     pub(super) fn choose<T: Serialize + DeserializeOwned>(&mut self, given: &T) -> Result<T> {
         let is_set =
             |value: &Value| ![json!(null), json!(false), json!([]), json!({})].contains(value);
@@ -100,7 +106,8 @@ impl State {
             .with_context(|| format!("reading the choices in {}", self.path.display()))
     }
 
-    /// Takes the new title and servers. Refuses another API, and servers that are not `confirmed`.
+    /// Records the API's current title and servers. Fails if the document looks like a different
+    /// API, or adds a server that isn't in `confirmed`.
     pub(super) fn follow(
         &mut self,
         api: Identity,
@@ -114,6 +121,7 @@ impl State {
                 "{path} belongs to an import of {}. Choose another --prefix",
                 self.format
             );
+
             let known: BTreeSet<&String> =
                 self.monitors.iter().flat_map(|(name, it)| [name, &it.from]).collect();
             let shared = imported
@@ -131,6 +139,7 @@ impl State {
                     self.source
                 );
             }
+
             let names = |text: &String, server: &str| {
                 text.trim() == server
                     || Url::parse(text)
@@ -146,6 +155,7 @@ impl State {
                 flags.join(" ")
             );
         }
+
         (self.format, self.title, self.source, self.servers) =
             (api.format.to_owned(), api.title, api.source, servers);
         Ok(())

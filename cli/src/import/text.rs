@@ -1,22 +1,24 @@
-//! Changes the YAML of one resource, and keeps its comments and the form of what stays.
+//! Edits a resource's YAML while preserving comments and the formatting of unchanged sections.
 
 use crate::code::parse;
 use crate::session::yaml;
 use serde_json::{Value, json};
 
-/// The resource of a file that has exactly one.
+/// Parses `text`, or returns `None` unless it contains exactly one resource.
 pub(super) fn resource(text: &str) -> Option<Value> {
     let entries = parse::entries(text.trim_start_matches('\u{feff}')).ok()?;
     let [(_, fields)] = <[_; 1]>::try_from(entries).ok()?;
     fields.is_object().then_some(fields)
 }
 
-/// `old` with these fields. It rewrites only the sections that differ, and puts their comments above them.
+/// Updates the YAML in `old` to match `fields`. Only changed sections are rewritten, and their
+/// comments are moved above them.
 pub(super) fn rewritten(old: &str, fields: &Value) -> String {
     let before = resource(old).unwrap_or_default();
     if before == *fields {
         return old.to_owned();
     }
+
     let section = |name: &str| {
         fields.get(name).map(|value| yaml(&json!({ name: value }))).unwrap_or_default()
     };
@@ -31,6 +33,7 @@ pub(super) fn rewritten(old: &str, fields: &Value) -> String {
         }
         text.extend(if replaced.is_some() { comment(line) } else { Some(format!("{line}\n")) });
     }
+
     text.extend(replaced);
     text.extend(
         fields
@@ -40,13 +43,14 @@ pub(super) fn rewritten(old: &str, fields: &Value) -> String {
             .filter(|(name, _)| before.get(name).is_none())
             .map(|(name, _)| section(name)),
     );
+
     match resource(&text) {
         Some(read) if read == *fields => text,
         _ => old.lines().filter_map(comment).chain([yaml(fields)]).collect(),
     }
 }
 
-/// The comment of a line, as a line of its own.
+/// Extracts the comment from `line`, and returns it as a standalone line.
 fn comment(line: &str) -> Option<String> {
     let is_outside_quotes = |at: &usize| {
         ['"', '\''].iter().all(|quote| line[..*at].matches(*quote).count().is_multiple_of(2))

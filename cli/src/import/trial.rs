@@ -1,4 +1,4 @@
-//! `--try`: checks each new, active monitor once, and pauses those that fail.
+//! Implements `--try`, which runs each new, enabled monitor once and pauses those that fail.
 
 use super::Into;
 use super::output::{File, Standing};
@@ -15,11 +15,13 @@ pub(super) async fn run(files: &mut [File], Into { into, tries }: &Into) -> Resu
     if !tries {
         return Ok(());
     }
+
     let client = client()?;
     let stored = LabelFilter::default().monitors(&client).await?;
     let active =
         stored.iter().filter(|it| it["enabled"] != false).filter_map(|it| it["name"].as_str());
     let active: BTreeSet<&str> = active.collect();
+
     let is_due = |file: &File| match file.standing {
         Standing::New => file.fields["enabled"] != false && !active.contains(file.monitor_name()),
         Standing::FailedTry => true,
@@ -27,6 +29,7 @@ pub(super) async fn run(files: &mut [File], Into { into, tries }: &Into) -> Resu
     };
     let mut due: Vec<&mut File> =
         files.iter_mut().filter(|it| it.fields["kind"] == "Monitor" && is_due(it)).collect();
+
     let resources = due.iter().map(|file| {
         let mut fields = file.fields.clone();
         fields["enabled"] = json!(true);
@@ -34,6 +37,7 @@ pub(super) async fn run(files: &mut [File], Into { into, tries }: &Into) -> Resu
     });
     let failures =
         gate::failures(&client, read::as_in_folder(into.as_deref(), resources.collect())?).await?;
+
     for file in &mut due {
         match failures.get(file.monitor_name()) {
             Some(why) => {

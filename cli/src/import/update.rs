@@ -1,4 +1,5 @@
-//! Compares an import with the files of the last one, and says what was added, changed, renamed or removed.
+//! Compares an import with the previous import's files, and reports added, changed, renamed and
+//! removed monitors.
 
 use super::merge::{fingerprints, merge};
 use super::output::{File, Standing};
@@ -10,23 +11,25 @@ use serde_json::json;
 use std::collections::{BTreeMap, BTreeSet};
 use std::path::Path;
 
-/// Returns the files to write, and notes their monitors in `state`.
+/// Returns the files to write, and records their monitors in `state`.
 pub(super) fn files(folder: &Path, state: &mut State, imported: &Imported) -> Vec<File> {
     let mut earlier = std::mem::take(&mut state.monitors);
-    // Whoever deletes all files wants them anew.
+    // If the user deleted all the files, start again from scratch.
     if !earlier.keys().any(|name| File::path(folder, name).exists()) {
         earlier.clear();
     }
+
     let (monitors, is_repeated) = (imported.monitors().collect::<Vec<_>>(), !earlier.is_empty());
     let names: BTreeSet<String> = monitors.iter().map(|one| one.name.clone()).collect();
     let lost = earlier.iter().filter(|(name, _)| !names.contains(*name));
     let origins: BTreeSet<String> = monitors.iter().map(|one| one.origin.clone()).collect();
-    // A monitor with a new name has the same origin, or else the same request.
+    // Detect renamed monitors by their origin or, failing that, by their request.
     let key = |it: &Written| {
         if origins.contains(&it.from) { it.from.clone() } else { request(&it.fields) }
     };
     let mut former: BTreeMap<String, String> =
         lost.map(|(name, it)| (key(it), name.clone())).collect();
+
     let mut files = Vec::new();
     for monitor in monitors {
         let fields = fingerprints(&monitor.resource);
@@ -46,17 +49,21 @@ pub(super) fn files(folder: &Path, state: &mut State, imported: &Imported) -> Ve
             None => state.monitors.extend(known),
         }
     }
+
     for (name, mut written) in earlier {
         files.extend(paused(folder, &name, &mut written));
-        state.monitors.extend(File::path(folder, &name).exists().then_some((name, written)));
+        if File::path(folder, &name).exists() {
+            state.monitors.insert(name, written);
+        }
     }
+
     if !is_repeated {
         report_strangers(folder, state);
     }
     files
 }
 
-/// Those of the [`fingerprints`] that say what a monitor asks.
+/// Returns the subset of [`fingerprints`] that identifies a monitor's request.
 fn request(fields: &str) -> String {
     let is_request = |it: &&str| {
         ["target=", "http.method=", "http.body=", "http.graphql.", "flow.steps="]
@@ -66,7 +73,8 @@ fn request(fields: &str) -> String {
     fields.split(' ').filter(is_request).collect()
 }
 
-/// `None` if the file stays as it is, or stays deleted.
+/// Merges an imported monitor into its file. Returns `None` if the file must be left untouched or
+/// stay deleted.
 fn updated(
     folder: &Path,
     monitor: ImportedMonitor,
@@ -91,6 +99,7 @@ fn updated(
             return Some(File::new(name, resource, Standing::New));
         }
     };
+
     let Some(present) = text::resource(&old) else {
         aside(&format!("not written: {}: it must be valid YAML with one resource", path.display()));
         return None;
@@ -102,6 +111,7 @@ fn updated(
         ));
         return None;
     }
+
     let mut merged = merge(known.map(|(_, it)| it.fields.as_str()), &present, &resource);
     if merged.fields["name"] != present["name"] {
         merged.fields["renamed_from"] = present["name"].clone();
@@ -113,6 +123,7 @@ fn updated(
             ));
         }
     }
+
     if !merged.changed.is_empty() {
         let word = if known.is_some() { "changed" } else { "overwritten" };
         aside(&format!("{word}: {name}: {}", merged.changed.join(", ")));
@@ -123,11 +134,12 @@ fn updated(
             merged.conflicts.join(", ")
         ));
     }
-    if let Some(target) =
-        resource["target"].as_str().filter(|_| merged.conflicts.iter().any(|it| it == "target"))
+    if let Some(target) = resource["target"].as_str()
+        && merged.conflicts.iter().any(|field| field == "target")
     {
         aside(&format!("warning: {name}: its edited target stays, but the source has {target}"));
     }
+
     let is_paused = merged.fields["enabled"] == false;
     let standing = if is_paused && known.is_some_and(|(_, it)| it.failed_try) {
         Standing::FailedTry
@@ -137,12 +149,14 @@ fn updated(
     Some(File { old: Some((old_name, old)), ..File::new(name, merged.fields, standing) })
 }
 
-/// Pauses a monitor that the import does not give any more. Its history stays, and `apply` needs no `--prune`.
+/// Pauses a monitor that the import no longer generates. This preserves its history, and doesn't
+/// require `apply --prune`.
 fn paused(folder: &Path, name: &str, written: &mut Written) -> Option<File> {
     let old = std::fs::read_to_string(File::path(folder, name)).ok()?;
     let mut fields = text::resource(&old).filter(|fields| fields["enabled"] != false)?;
     fields["enabled"] = json!(false);
-    // The pause counts as imported, so it ends if the operation returns.
+    // Record the pause as generated rather than as a manual edit, so that it is undone if the
+    // operation reappears.
     written.fields += &format!(" {}", fingerprints(&json!({ "enabled": false })));
     aside(&format!(
         "removed: {name}: {} is not imported any more. It is paused; delete its file",
@@ -156,7 +170,7 @@ fn paused(folder: &Path, name: &str, written: &mut Written) -> Option<File> {
     })
 }
 
-/// Names the files that an import of an earlier version may have left.
+/// Warns about untracked files that an import by an older version may have left behind.
 fn report_strangers(folder: &Path, state: &State) {
     let paths = std::fs::read_dir(folder).into_iter().flatten().flatten().map(|entry| entry.path());
     for path in paths.collect::<BTreeSet<_>>() {

@@ -1,4 +1,4 @@
-//! `hyperverge incidents ack` and `unack`.
+//! The `hyperverge incidents ack` and `unack` commands.
 
 use super::{One, show};
 use anyhow::Result;

@@ -1,4 +1,4 @@
-//! `hyperverge incidents comment`.
+//! The `hyperverge incidents comment` command.
 
 use super::named::Named;
 use crate::print;
@@ -7,12 +7,12 @@ use anyhow::Result;
 use hyperverge_api_types::NewComment;
 use serde_json::Value;
 
-/// The comment, and its incident.
+/// Arguments for `hyperverge incidents comment`.
 #[derive(Debug, clap::Args)]
 pub struct Options {
     #[command(flatten)]
     incident: Named,
-    /// Plain text of up to 4000 characters.
+    /// The comment, as plain text of up to 4000 characters.
     text: String,
     #[command(flatten)]
     output: Output,

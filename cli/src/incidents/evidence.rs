@@ -1,4 +1,4 @@
-//! `hyperverge incidents evidence`.
+//! The `hyperverge incidents evidence` command.
 
 use super::One;
 use crate::print::{self, row};
@@ -18,6 +18,7 @@ fn show(evidence: &IncidentEvidence) {
     let rows = evidence.facts.iter().map(|(name, [failed, healthy])| row![name, failed, healthy]);
     let head = evidence.columns().map(str::to_uppercase);
     print::table(&head.each_ref().map(String::as_str), &rows.collect::<Vec<_>>());
+
     if !evidence.headers.is_empty() {
         print::text("\nHeaders of the failed answer:");
     }

@@ -1,4 +1,4 @@
-//! `hyperverge incidents explain`.
+//! The `hyperverge incidents explain` command.
 
 use super::One;
 use crate::explained::{checks, confirmation, group, notices, vote};

@@ -1,4 +1,4 @@
-//! `hyperverge incidents next`.
+//! The `hyperverge incidents next` command.
 
 use super::One;
 use crate::print;
@@ -26,6 +26,7 @@ pub(super) fn show(next: &IncidentFollowUps) {
             print::line(&format!("  {channel} is disabled"));
         }
     }
+
     if next.escalation.is_none() && next.reminder.is_none() {
         print::line(match (next.unacknowledged, next.acknowledged) {
             (0, 0) => "The incident is resolved.",

@@ -1,23 +1,23 @@
-//! `hyperverge incidents list`.
+//! The `hyperverge incidents list` command.
 
 use crate::print::{self, row};
 use crate::session::{Output, client, in_query, monitor_id};
 use anyhow::Result;
 use hyperverge_api_types::{Incident, Page};
 
-/// Options of `hyperverge incidents list`.
+/// Arguments for `hyperverge incidents list`.
 #[derive(Debug, clap::Args)]
 pub struct Options {
-    /// open, acknowledged, resolved, or unresolved (open and acknowledged).
+    /// Filter by state: open, acknowledged, resolved, or unresolved (open and acknowledged).
     #[arg(long)]
     state: Option<String>,
-    /// Only incidents of this monitor, by name or id.
+    /// Filter by monitor name or ID.
     #[arg(long)]
     monitor: Option<String>,
-    /// Only incidents of this group.
+    /// Filter by incident group.
     #[arg(long, value_name = "ID")]
     group: Option<String>,
-    /// How many incidents to show, 1 to 200.
+    /// Maximum number of incidents to show, from 1 to 200.
     #[arg(long, default_value_t = 50)]
     limit: u32,
     #[command(flatten)]

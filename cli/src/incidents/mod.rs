@@ -1,4 +1,5 @@
-//! `hyperverge incidents`: one file for each command, with the one that undoes it.
+//! The `hyperverge incidents` commands. Each module implements one command, along with its inverse
+//! if it has one.
 
 mod ack;
 mod comment;
@@ -20,35 +21,35 @@ use clap::Subcommand;
 /// Commands for incidents.
 #[derive(Debug, Subcommand)]
 pub enum Command {
-    /// List the newest incidents.
+    /// List the latest incidents.
     List(list::Options),
     /// Show an incident.
     Show(One),
     /// List every decision about an incident, in order.
     Timeline(One),
-    /// Acknowledge an incident, which shows others that you take care of it.
+    /// Acknowledge an incident to show that you are working on it.
     Ack(One),
-    /// Undo an acknowledgement, so that reminders and escalation go on.
+    /// Undo an acknowledgement, resuming reminders and escalation.
     Unack(One),
-    /// Suppress the notifications of an incident for a time.
+    /// Temporarily suppress an incident's notifications.
     Silence(silence::Options),
-    /// End the silence of an incident.
+    /// End an incident's silence.
     Unsilence(One),
     /// Show the next escalation and the next reminder.
     Next(One),
     /// Resolve a flapping incident now, if its monitor is up.
     Resolve(One),
-    /// Write a comment into the timeline of an incident.
+    /// Add a comment to an incident's timeline.
     Comment(comment::Options),
     /// Explain why an incident opened, who was notified, and why it resolved.
     Explain(One),
-    /// Show a failed check with its answer, beside a check of a healthy region.
+    /// Compare a failed check and its response with a check from a healthy region.
     Evidence(One),
-    /// Print a post-mortem as Markdown, for you to complete.
+    /// Print a draft post-mortem in Markdown.
     PostMortem(One),
 }
 
-/// One incident.
+/// Arguments for commands that act on a single incident.
 #[derive(Debug, clap::Args)]
 pub struct One {
     #[command(flatten)]
@@ -57,7 +58,7 @@ pub struct One {
     output: Output,
 }
 
-/// Runs the command that was typed.
+/// Runs the selected subcommand.
 pub async fn run(command: Command) -> Result<()> {
     match command {
         Command::List(options) => list::run(options).await,

@@ -1,21 +1,21 @@
-//! Finds the incident that a person means: by its id, or by the name of its monitor.
+//! Resolves an incident argument, which is either an incident ID or a monitor name.
 
 use crate::client::{Client, Incident, Page};
 use crate::session::{client, in_path, monitor_id, not_found};
 use anyhow::{Result, bail};
 
-/// The hexadecimal digits of an id.
+/// Number of hexadecimal digits in an ID.
 const ID_DIGITS: usize = 32;
 
-/// An incident, as people name it.
+/// Selects an incident by ID or monitor name.
 #[derive(Debug, clap::Args)]
 pub(super) struct Named {
-    /// The incident's id, or the name of a monitor that has one open incident.
+    /// The incident's ID, or the name of a monitor with exactly one open incident.
     incident: String,
 }
 
 impl Named {
-    /// The signed-in client, and the path of the incident below `/api/v1`.
+    /// Returns the signed-in client and the incident's path, relative to `/api/v1`.
     pub(super) async fn find(&self) -> Result<(Client, String)> {
         let (client, named) = (client()?, in_path(&self.incident)?);
         let id =
@@ -29,13 +29,14 @@ fn is_id(text: &str) -> bool {
     digits.len() == ID_DIGITS && digits.chars().all(|c| c.is_ascii_hexdigit())
 }
 
-/// The id of the monitor's only unresolved incident.
+/// Returns the ID of the monitor's unresolved incident, failing unless there is exactly one.
 async fn open_incident(client: &Client, name: &str) -> Result<String> {
     let monitor = monitor_id(client, name).await?;
     if !is_id(&monitor) {
         let detail = format!("{name} is neither an incident's id nor a monitor's name");
         return Err(not_found(&detail).into());
     }
+
     let list = format!("incidents?monitor={monitor}");
     let open: Page<Incident> = client.get(&format!("{list}&state=unresolved")).await?;
     match &open.items[..] {

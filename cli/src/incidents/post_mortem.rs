@@ -1,4 +1,4 @@
-//! `hyperverge incidents post-mortem`.
+//! The `hyperverge incidents post-mortem` command.
 
 use super::One;
 use crate::print;

@@ -1,4 +1,4 @@
-//! `hyperverge incidents resolve`.
+//! The `hyperverge incidents resolve` command.
 
 use super::{One, show};
 use anyhow::Result;

@@ -1,4 +1,4 @@
-//! `hyperverge incidents show`.
+//! The `hyperverge incidents show` command.
 
 use super::One;
 use crate::print::{self, optional};
@@ -10,7 +10,7 @@ pub(super) async fn run(one: One) -> Result<()> {
     one.output.print(&client.get(&incident).await?, show)
 }
 
-/// Prints an incident, with a line for each field.
+/// Prints an incident, one field per line.
 pub(super) fn show(incident: &Incident) {
     print::line(&incident.summary);
     for (name, value) in [
@@ -32,13 +32,14 @@ pub(super) fn show(incident: &Incident) {
             print::line(&format!("  {name:<13}{value}"));
         }
     }
+
     for IncidentRegion { region, state, reason, .. } in &incident.regions {
         print::line(&format!("  {region:<13}{state} {}", optional(reason)));
     }
     incident.paths.iter().for_each(crate::paths::show);
 }
 
-/// `no longer watched (disabled)`.
+/// Describes how an incident was resolved, for example `no longer watched (disabled)`.
 fn end(IncidentEnd { kind, reason }: &IncidentEnd) -> String {
     let reason = reason.as_ref().map(|reason| format!(" ({reason})")).unwrap_or_default();
     format!("{kind}{reason}").replace('_', " ")

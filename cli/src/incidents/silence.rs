@@ -1,4 +1,4 @@
-//! `hyperverge incidents silence` and `unsilence`.
+//! The `hyperverge incidents silence` and `unsilence` commands.
 
 use super::named::Named;
 use super::{One, follow_ups};
@@ -8,15 +8,15 @@ use anyhow::{Result, bail};
 use hyperverge_api_types::{Incident, IncidentFollowUps, Matchers, NewSilence, Silence, Timestamp};
 use hyperverge_protocol::duration::Span;
 
-/// The silence, and its incident.
+/// Arguments for `hyperverge incidents silence`.
 #[derive(Debug, clap::Args)]
 pub struct Options {
     #[command(flatten)]
     incident: Named,
-    /// How long it lasts, such as 30m or 2h.
+    /// How long to silence the incident, such as 30m or 2h.
     #[arg(long = "for", value_name = "TIME", default_value = "1h")]
     duration: Span,
-    /// The reason, which others see.
+    /// The reason, which is shown to other users.
     #[arg(long, value_name = "TEXT")]
     comment: Option<String>,
     #[command(flatten)]
@@ -40,17 +40,19 @@ pub(super) async fn run(options: Options) -> Result<()> {
     })
 }
 
-/// Ends only a silence that is about this incident or its monitor alone.
+/// Ends the incident's silence, unless that silence also covers other incidents or monitors.
 pub(super) async fn end(one: One) -> Result<()> {
     let (client, path) = one.incident.find().await?;
     let (incident, next): (Incident, _) = (client.get(&path).await?, format!("{path}/follow-ups"));
     let Some(found) = client.get::<IncidentFollowUps>(&next).await?.suppression else {
         bail!("the incident is not silenced");
     };
+
     let id = found.id;
     if found.kind != "silence" {
         bail!("a maintenance window covers it; end that with `hyperverge maintenance end {id}`");
     }
+
     let silence: Silence = client.get(&format!("silences/{id}")).await?;
     let matchers = serde_json::to_value(&silence.shared.matchers)?;
     let is_own = match silence.incident_id {
@@ -62,6 +64,7 @@ pub(super) async fn end(one: One) -> Result<()> {
             "its silence covers more than this incident; end it with `hyperverge silences end {id}`"
         );
     }
+
     client.delete(&format!("silences/{id}")).await?;
     one.output.print(&client.get(&next).await?, follow_ups::show)
 }

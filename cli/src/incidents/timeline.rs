@@ -1,4 +1,4 @@
-//! `hyperverge incidents timeline`.
+//! The `hyperverge incidents timeline` command.
 
 use super::One;
 use crate::print::{self, row};

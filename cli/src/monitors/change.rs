@@ -1,4 +1,4 @@
-//! `hyperverge monitors create`, `edit`, `pause`, `resume`, `delete` and `check`.
+//! The `hyperverge monitors create`, `edit`, `pause`, `resume`, `delete` and `check` commands.
 
 use crate::client::{ClientError, Monitor};
 use crate::session::{Output, client, monitor_id, yaml};
@@ -10,25 +10,27 @@ use serde_json::{Value, json};
 use std::io::IsTerminal;
 use std::process::{Command, ExitCode};
 
-/// The monitor to create.
+/// Arguments for `hyperverge monitors create`.
 #[derive(Debug, clap::Args)]
 pub struct Create {
     name: String,
-    /// A URL, or another address that the type of check takes, such as db.example.com:5432.
+    /// The URL to check, or another address suitable for the check type, such as
+    /// db.example.com:5432.
     target: String,
-    /// Any other field, such as interval=30s or labels.team=payments.
+    /// Set any other field, such as interval=30s or labels.team=payments.
     #[arg(long, value_name = "FIELD=VALUE")]
     set: Vec<String>,
     #[command(flatten)]
     output: Output,
 }
 
-/// The monitor to change, and the changes.
+/// Arguments for `hyperverge monitors edit`.
 #[derive(Debug, clap::Args)]
 pub struct Edit {
-    /// The monitor's name or id.
+    /// Name or ID of the monitor.
     monitor: String,
-    /// Field to change, such as interval=30s. `interval=` restores the default. Without --set, $EDITOR opens.
+    /// Field to change, such as interval=30s. `interval=` restores the default. Without --set, the
+    /// monitor opens in $EDITOR.
     #[arg(long, value_name = "FIELD=VALUE")]
     set: Vec<String>,
     #[command(flatten)]
@@ -49,7 +51,8 @@ pub(super) async fn edit(options: Edit) -> Result<()> {
     let path = format!("monitors/{id}");
     let changed: Value = if options.set.is_empty() {
         let present: Value = client.get(&path).await?;
-        // The body has the revision that was read, so it cannot overwrite another change.
+        // The body includes the revision that was fetched, so the update can't overwrite a
+        // concurrent change.
         client.put(&path, &edited(&present)?).await?
     } else {
         client.patch(&path, &fields::set(json!({}), &options.set)?).await?
@@ -70,12 +73,13 @@ pub(super) async fn delete(monitor: &str) -> Result<()> {
     let client = client()?;
     let id = monitor_id(&client, monitor).await?;
     let references = match client.get(&format!("monitors/{id}/references")).await {
-        // An older control plane does not have this path.
+        // Older control planes don't have the references endpoint.
         Err(ClientError::Problem { status: StatusCode::NOT_FOUND, .. }) => {
             MonitorReferences::default()
         }
         answer => answer?,
     };
+
     client.delete(&format!("monitors/{id}")).await?;
     print::line(&format!("{monitor} is deleted"));
     for reference in &references.items {
@@ -97,18 +101,20 @@ pub(super) fn show(monitor: &Monitor) {
     }
 }
 
-/// Opens the monitor in an editor, and returns the result.
+/// Opens the monitor in the user's editor, and returns the edited version.
 fn edited(present: &Value) -> Result<Value> {
     if !std::io::stdin().is_terminal() {
         bail!("without a terminal, use --set FIELD=VALUE");
     }
+
     let editor = std::env::var("VISUAL")
         .or_else(|_| std::env::var("EDITOR"))
         .unwrap_or_else(|_| "vi".to_owned());
     let folder = tempfile::tempdir().context("creating a folder for the editor")?;
     let file = folder.path().join("monitor.yaml");
     std::fs::write(&file, yaml(present)).context("writing the monitor for the editor")?;
-    // The variable may have options, so a shell runs it, as in Git.
+
+    // Run the editor through a shell, as Git does, because the variable may include arguments.
     let status = Command::new("sh")
         .args(["-c", "$0 \"$1\"", &editor])
         .arg(&file)
@@ -117,6 +123,7 @@ fn edited(present: &Value) -> Result<Value> {
     if !status.success() {
         bail!("the editor ended with {status}; nothing was changed");
     }
+
     let text = std::fs::read_to_string(&file).context("reading the edited file")?;
     serde_saphyr::from_str(&text)
         .map_err(|error| hyperverge_import::yaml_message(&error))

@@ -1,4 +1,4 @@
-//! `hyperverge monitors clone`.
+//! The `hyperverge monitors clone` command.
 
 use super::change::show;
 use crate::fields;
@@ -6,14 +6,14 @@ use crate::session::{Output, client, monitor_id};
 use anyhow::Result;
 use serde_json::{Value, json};
 
-/// The monitor to copy, and how the copy differs.
+/// Arguments for `hyperverge monitors clone`.
 #[derive(Debug, clap::Args)]
 pub struct Options {
-    /// The monitor's name or id.
+    /// Name or ID of the monitor to copy.
     monitor: String,
     /// The name of the copy.
     name: String,
-    /// Field that differs, such as `target=https://shop.example.com/cart`.
+    /// Field to override in the copy, such as `target=https://shop.example.com/cart`.
     #[arg(long, value_name = "FIELD=VALUE")]
     set: Vec<String>,
     #[command(flatten)]
@@ -25,7 +25,7 @@ pub(super) async fn run(options: Options) -> Result<()> {
     let id = monitor_id(&client, &options.monitor).await?;
     let mut copy: Value = client.get(&format!("monitors/{id}")).await?;
     copy["name"] = json!(options.name);
-    // With the same title, people could not tell the two apart.
+    // Clear the title, so that the copy can be distinguished from the original.
     copy["title"] = Value::Null;
     let copy = fields::set(copy, &options.set)?;
     let made: Value = client.post(&format!("monitors?clone_of={id}"), &copy).await?;

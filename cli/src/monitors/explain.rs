@@ -1,4 +1,4 @@
-//! `hyperverge monitors explain`.
+//! The `hyperverge monitors explain` command.
 
 use crate::explained::{checks, confirmation, group, notices, vote};
 use crate::print;
@@ -6,12 +6,12 @@ use crate::session::{Output, client, in_query, monitor_id};
 use anyhow::Result;
 use hyperverge_api_types::{ExplanationSource, MomentExplanation, MomentSuppression};
 
-/// The monitor and the time.
+/// Arguments for `hyperverge monitors explain`.
 #[derive(Debug, clap::Args)]
 pub struct Options {
-    /// The monitor's name or id.
+    /// Name or ID of the monitor.
     monitor: String,
-    /// Time to explain, such as 2026-01-31T03:00:00Z. The default is now.
+    /// The point in time to explain, such as 2026-01-31T03:00:00Z. Defaults to now.
     #[arg(long, value_name = "TIME")]
     at: Option<String>,
     #[command(flatten)]
@@ -38,6 +38,7 @@ fn show(answer: &MomentExplanation) {
         Some(ExplanationSource::Forgotten) => format!("The results of {at} are deleted"),
         None => format!("State at {at}"),
     });
+
     for sentence in &answer.rebuilt_from {
         print::line(&format!("  {sentence}"));
     }
@@ -48,6 +49,7 @@ fn show(answer: &MomentExplanation) {
     if let Some(MomentSuppression { kind, name, until, .. }) = &answer.hold {
         print::line(&format!("Notifications were suppressed by the {kind} {name} until {until}"));
     }
+
     confirmation(&answer.bursts, &answer.not_asked);
     checks(&answer.checks);
     group(answer.group.as_ref());

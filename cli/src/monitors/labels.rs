@@ -1,4 +1,4 @@
-//! `--label`: chooses monitors by their labels.
+//! The `--label` option, which selects monitors by label.
 
 use crate::client::{Client, Pages};
 use crate::session::in_query;
@@ -6,12 +6,12 @@ use anyhow::{Result, ensure};
 use serde_json::Value;
 use std::fmt;
 
-/// Labels that a monitor must all have. One without a value matches any value.
+/// Matches monitors that have all of the given labels. A label without a value matches any value.
 #[derive(Debug, Default)]
 pub(crate) struct LabelFilter(Vec<(String, Option<String>)>);
 
 impl LabelFilter {
-    /// Reads labels such as `team=payments`, `team:payments` or `team`.
+    /// Parses labels written as `team=payments`, `team:payments` or `team`.
     pub(crate) fn parse(texts: &[String]) -> Result<Self> {
         let mut labels = Vec::new();
         for text in texts {
@@ -36,9 +36,10 @@ impl LabelFilter {
         })
     }
 
-    /// The stored monitors that match, as the control plane sent them.
+    /// Fetches the matching monitors as unmodified JSON.
     pub(crate) async fn monitors(&self, client: &Client) -> Result<Vec<Value>> {
-        // The API separates labels by commas, so it cannot search for a value that has one.
+        // The API separates labels with commas, so for a value that contains a comma, query by name
+        // and filter locally.
         let searched = self.0.iter().map(|(name, value)| match value {
             Some(value) if !value.is_empty() && !value.contains(',') => format!("{name}:{value}"),
             _ => name.clone(),
@@ -49,6 +50,7 @@ impl LabelFilter {
                 format!("monitors?label={}", in_query(&searched.collect::<Vec<_>>().join(",")))
             }
         };
+
         let mut monitors = Pages::of(client, &path).raw().await?;
         monitors.retain(|monitor| self.matches(monitor));
         Ok(monitors)

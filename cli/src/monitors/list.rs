@@ -1,4 +1,4 @@
-//! `hyperverge monitors list`.
+//! The `hyperverge monitors list` command.
 
 use super::LabelFilter;
 use crate::client::{Monitor, Page};
@@ -29,10 +29,11 @@ impl Resource for Monitor {
     }
 }
 
-/// Options of `hyperverge monitors list`.
+/// Arguments for `hyperverge monitors list`.
 #[derive(Debug, clap::Args)]
 pub struct Options {
-    /// Only monitors with this label, such as team=payments, or team for any value. If it repeats, all must match.
+    /// Filter by label, such as team=payments, or just team to match any value. If repeated, all
+    /// labels must match.
     #[arg(long, value_name = "NAME=VALUE")]
     label: Vec<String>,
     #[command(flatten)]
@@ -42,7 +43,8 @@ pub struct Options {
 pub(super) async fn run(options: Options) -> Result<()> {
     let items = LabelFilter::parse(&options.label)?.monitors(&client()?).await?;
     options.output.print(&json!(Page::whole(items)), |page: &Page<Monitor>| {
-        // Titles have spaces, so their column is the last one, and only there if it is needed.
+        // Titles can contain spaces, so put them in the last column, and omit the column if no
+        // monitor has a title.
         let has_titles = page.items.iter().any(|monitor| monitor.spec.title.is_some());
         let head: Vec<_> =
             Monitor::HEAD.iter().copied().chain(has_titles.then_some("TITLE")).collect();

@@ -1,4 +1,4 @@
-//! `hyperverge monitors`: one file for each command.
+//! The `hyperverge monitors` commands, each implemented in its own module.
 
 mod change;
 mod clone;
@@ -24,49 +24,50 @@ pub enum Command {
     List(list::Options),
     /// Show a monitor's verdict, its state in each region, and its settings.
     Show(show::Options),
-    /// List the newest checks of a monitor.
+    /// List a monitor's latest check results.
     Results(results::Options),
     /// Create a monitor.
     Create(change::Create),
-    /// Copy a monitor. The copy keeps its secrets while they go to the same host.
+    /// Copy a monitor. Secrets are copied too, as long as they are sent to the same host.
     Clone(clone::Options),
-    /// Change a monitor.
+    /// Edit a monitor.
     Edit(change::Edit),
-    /// Stop checking a monitor for now.
+    /// Pause a monitor's checks.
     Pause { monitor: String },
-    /// Check a paused monitor again.
+    /// Resume a paused monitor.
     Resume { monitor: String },
-    /// List the status pages, maintenance windows, silences and monitors that name a monitor.
+    /// List the status pages, maintenance windows, silences and monitors that refer to a monitor.
     References {
         monitor: String,
         #[command(flatten)]
         output: Output,
     },
-    /// Delete a monitor. Its results and incidents stay.
+    /// Delete a monitor. Its results and incidents are kept.
     Delete { monitor: String },
-    /// Check a monitor now, once from each region. Exits with 8 unless it is up.
+    /// Run a monitor now, once from each region. Exits with code 8 unless it is up.
     Check {
         monitor: String,
         #[command(flatten)]
         output: Output,
     },
-    /// Trace the route to the target by TCP, from each region.
+    /// Run a TCP traceroute to the target from each region.
     Trace {
         monitor: String,
         #[command(flatten)]
         output: Output,
     },
-    /// Give a heartbeat monitor a new address, and print it. The old one stops working at once.
+    /// Generate and print a new ping URL for a heartbeat monitor. The old URL stops working
+    /// immediately.
     NewKey {
         monitor: String,
         #[command(flatten)]
         output: Output,
     },
-    /// Explain the state of a monitor at a time, and why people were notified or not.
+    /// Explain a monitor's state at a given time, and why notifications were or weren't sent.
     Explain(explain::Options),
 }
 
-/// Runs the command that was typed.
+/// Runs the selected subcommand.
 pub async fn run(command: Command) -> Result<ExitCode> {
     match command {
         Command::List(options) => list::run(options).await,

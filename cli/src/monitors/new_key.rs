@@ -1,4 +1,4 @@
-//! `hyperverge monitors new-key`.
+//! The `hyperverge monitors new-key` command.
 
 use crate::print;
 use crate::session::{Output, client, monitor_id};

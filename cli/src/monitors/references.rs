@@ -1,4 +1,4 @@
-//! `hyperverge monitors references`.
+//! The `hyperverge monitors references` command.
 
 use crate::print::{self, row};
 use crate::session::{Output, client, monitor_id};

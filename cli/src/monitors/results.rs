@@ -1,4 +1,4 @@
-//! `hyperverge monitors results`.
+//! The `hyperverge monitors results` command.
 
 use crate::check::message;
 use crate::client::Pages;
@@ -8,24 +8,24 @@ use anyhow::Result;
 use hyperverge_api_types::{CheckResult, Page, Phases};
 use serde_json::{Value, json};
 
-/// The results to list.
+/// Arguments for `hyperverge monitors results`.
 #[derive(Debug, clap::Args)]
 pub struct Options {
-    /// The monitor's name or id.
+    /// Name or ID of the monitor.
     monitor: String,
-    /// Only results from this region.
+    /// Filter by region.
     #[arg(long)]
     region: Option<String>,
-    /// Only results with these outcomes: ok, degraded, fail, policy, unsupported.
+    /// Filter by outcome: ok, degraded, fail, policy, unsupported.
     #[arg(long, value_delimiter = ',')]
     outcome: Vec<String>,
-    /// Only results from this time on, RFC 3339.
+    /// Only include results since this time, in RFC 3339 format.
     #[arg(long, alias = "from", value_name = "TIME")]
     since: Option<String>,
-    /// Only results before this time, RFC 3339.
+    /// Only include results before this time, in RFC 3339 format.
     #[arg(long, alias = "to", value_name = "TIME")]
     until: Option<String>,
-    /// How many results to show, 1 to 200.
+    /// Maximum number of results to show, from 1 to 200.
     #[arg(long, default_value_t = 20)]
     limit: usize,
     #[command(flatten)]
@@ -55,7 +55,8 @@ fn cells(item: &CheckResult) -> Vec<String> {
 
 fn took(phases: &Phases) -> String {
     let Phases { resolve, connect, tls, processing, transfer } = *phases;
-    // The sum of no numbers would be -0.0.
+    // Treat missing phases as zero instead of skipping them, because summing an empty iterator
+    // gives -0.0.
     let each = [resolve, connect, tls, processing, transfer].map(Option::unwrap_or_default);
     format!("{:.1} ms", each.iter().sum::<f64>())
 }

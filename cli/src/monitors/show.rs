@@ -1,4 +1,4 @@
-//! `hyperverge monitors show`.
+//! The `hyperverge monitors show` command.
 
 use crate::client::Monitor;
 use crate::print::{self, optional, row};
@@ -8,10 +8,10 @@ use hyperverge_api_types::{Heartbeat, JobReport, MonitorOutline, MonitorRegions,
 use hyperverge_protocol::monitor::Kind;
 use serde_json::Value;
 
-/// The monitor to show.
+/// Arguments for `hyperverge monitors show`.
 #[derive(Debug, clap::Args)]
 pub struct Options {
-    /// The monitor's name or id.
+    /// Name or ID of the monitor.
     monitor: String,
     #[command(flatten)]
     output: Output,
@@ -24,6 +24,7 @@ pub(super) async fn run(options: Options) -> Result<()> {
     if options.output.printed(&monitor) {
         return Ok(());
     }
+
     let Monitor { spec, .. } = typed(&monitor)?;
     let regions = client.monitor_regions(&id).await?;
     print::line(&verdict(&spec, &regions));
@@ -34,11 +35,13 @@ pub(super) async fn run(options: Options) -> Result<()> {
         let rows: Vec<_> = regions.items.iter().map(region_row).collect();
         print::table(&["REGION", "STATE", "REASON", "LAST CHECK", "MESSAGE"], &rows);
     }
+
     print::line("");
     print::text(&yaml(&monitor));
     Ok(())
 }
 
+/// Summarises the verdict, for example
 /// `shop is down since 2026-01-31T12:00:00.000Z (1 of 3 regions up)`.
 fn verdict(spec: &MonitorOutline, regions: &MonitorRegions) -> String {
     if !spec.enabled {
@@ -61,7 +64,8 @@ fn region_row(item: &RegionState) -> Vec<String> {
     row![item.region, item.state, reason, optional(&item.last_result_at), message]
 }
 
-/// Prints the reports of a job. Agents do not check jobs.
+/// Prints a heartbeat monitor's pings. Agents don't check these monitors, so there are no region
+/// states to show.
 fn show_job(job: &Heartbeat) {
     let rows: Vec<_> = job.reports.iter().map(report_row).collect();
     print::table(&["REPORTED", "WHAT", "EXIT CODE", "LOG"], &rows);

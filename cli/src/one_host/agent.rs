@@ -1,4 +1,4 @@
-//! Enrols the host's own agent, and restarts it when it ends.
+//! Enrols the local agent, and restarts it whenever it exits.
 
 use super::send;
 use crate::print;
@@ -11,13 +11,15 @@ use std::process::Stdio;
 use std::time::Duration;
 use tokio::process::{Child, Command};
 
-/// The variables that the agent gets besides its settings. The rest may hold the control plane's secrets.
+/// Environment variables that the agent inherits in addition to its own settings. All others are
+/// withheld, because they may contain the control plane's secrets.
 const SHARED: [&str; 4] = ["LOG_LEVEL", "SSL_CERT_DIR", "SSL_CERT_FILE", "TZ"];
 const RESTART_AFTER: Duration = Duration::from_secs(5);
-/// A container gets 10 s to stop, and the control plane needs some of them.
+/// How long the agent has to stop. Containers get 10 seconds in total, and the control plane needs
+/// part of that.
 const STOP_WITHIN: Duration = Duration::from_secs(5);
 
-/// The agent's settings in the environment.
+/// Returns the environment variables that configure the local agent.
 fn variables() -> impl Iterator<Item = (String, String)> {
     let all = std::env::vars_os();
     let all = all.filter_map(|(name, text)| name.into_string().ok().zip(text.into_string().ok()));
@@ -38,7 +40,7 @@ impl OwnAgent {
         Self { program, config, state, token, child: None }
     }
 
-    /// Takes the next step towards a running agent. After a failure it waits.
+    /// Enrols or starts the agent if necessary, backing off after a failure.
     pub(super) async fn keep_running(&mut self) {
         if let Err(error) = self.step().await {
             print::aside(&format!("{error:#}; trying again in {} s", RESTART_AFTER.as_secs()));
@@ -52,12 +54,14 @@ impl OwnAgent {
             self.child = None;
             anyhow::bail!("the agent ended with {status}");
         }
+
         if let Ok(token) = File::open(&self.token) {
             let status =
                 self.command().args(["enroll", "--once", "-"]).stdin(token).status().await?;
             anyhow::ensure!(status.success(), "the agent was not enrolled");
             std::fs::remove_file(&self.token)?;
         }
+
         if self.state.join("enrollment.json").exists() {
             self.child = Some(self.command().arg("run").stdin(Stdio::null()).spawn()?);
         }
@@ -77,7 +81,8 @@ impl OwnAgent {
         command
     }
 
-    /// Lets the agent deliver its last results. It is killed if that takes too long.
+    /// Stops the agent gracefully so that it can deliver its final results, killing it after a
+    /// timeout.
     pub(super) async fn stop(self) {
         if let Some(mut child) = self.child {
             send(&child, Signal::TERM);

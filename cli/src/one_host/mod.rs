@@ -1,7 +1,8 @@
-//! `hyperverge one-host`: runs a control plane and its own agent, as the image `hyperverge` does.
+//! The `hyperverge one-host` command, which supervises a control plane and a local agent in the
+//! `hyperverge` container image.
 //!
-//! The control plane writes the address for the first registration and the agent's token into the
-//! folder `one-host`. On a host with packages, systemd does this work instead.
+//! The control plane writes the initial registration URL and the agent's token to the `one-host`
+//! directory. Package installations use systemd instead of this command.
 
 mod agent;
 
@@ -18,42 +19,49 @@ use std::time::Duration;
 use tokio::process::{Child, Command};
 use tokio::signal::unix::{SignalKind, signal};
 
-/// How often the folder and the agent are looked at.
+/// How often to check the `one-host` directory and the agent process.
 const LOOK: Duration = Duration::from_millis(250);
 
-/// Options of `hyperverge one-host`.
+/// Arguments for `hyperverge one-host`.
 #[derive(Debug, clap::Args)]
 pub struct Options {
-    /// The folder for the data of both programs.
+    /// Data directory for the control plane and the agent.
     #[arg(long, value_name = "FOLDER", default_value = "/var/lib/hyperverge")]
     data: PathBuf,
     /// The control plane's configuration file.
     #[arg(long, value_name = "FILE")]
     config: Option<PathBuf>,
-    /// The agent's configuration file. HYPERVERGE_AGENT_EGRESS__ALLOW and its like override it.
+    /// The agent's configuration file. Environment variables such as HYPERVERGE_AGENT_EGRESS__ALLOW
+    /// override it.
     #[arg(long, value_name = "FILE")]
     agent_config: Option<PathBuf>,
-    /// The address to print for the first registration. By default that of this host.
+    /// The URL to print for the initial registration. Defaults to this host's address.
     #[arg(long, value_name = "URL")]
     first_url: Option<url::Url>,
 }
 
-/// Runs until a signal, or until the control plane ends.
+/// Runs until a termination signal is received or the control plane exits.
 pub async fn run(options: Options) -> Result<()> {
     let programs = Binaries::beside_this_program()?;
     let data = std::path::absolute(&options.data)?;
     let folder = data.join("one-host");
     let made = DirBuilder::new().recursive(true).mode(0o700).create(&folder);
     made.with_context(|| format!("making {}", folder.display()))?;
-    // The control plane writes it again once it listens, perhaps with another port.
+
+    // Remove the stale registration URL. The control plane rewrites it once it is listening,
+    // possibly on a different port.
     std::fs::remove_file(folder.join("address")).ok();
     let url_file = folder.join("public-url");
-    if let Some(url) = options.first_url.filter(|_| !folder.join("complete").exists()) {
+    if let Some(url) = options.first_url
+        && !folder.join("complete").exists()
+    {
         std::fs::write(&url_file, url.as_str()).with_context(|| url_file.display().to_string())?;
     }
+
     let mut terminate = signal(SignalKind::terminate())?;
     let mut interrupt = signal(SignalKind::interrupt())?;
     let mut hangup = signal(SignalKind::hangup())?;
+
     let mut control_plane = start(&programs.control_plane, &data, options.config.as_deref())?;
     let mut agent = OwnAgent::new(programs.agent, &data, options.agent_config);
     let mut is_printed = false;
@@ -71,6 +79,7 @@ pub async fn run(options: Options) -> Result<()> {
             () = looking => {}
         }
     }
+
     agent.stop().await;
     send(&control_plane, Signal::TERM);
     let status = control_plane.wait().await?;
@@ -84,7 +93,8 @@ fn start(program: &Path, data: &Path, config: Option<&Path>) -> Result<Child> {
     if let Some(config) = config {
         command.arg("--config").arg(config);
     }
-    // The default needs no setting, and so leaves the choice of a database to the configuration.
+    // Only override `database.url` for a custom data directory, so that by default the
+    // configuration can choose the database.
     if data != Path::new("/var/lib/hyperverge") {
         let database = data.join("control-plane.db");
         command.arg("--set").arg(format!("database.url=sqlite://{}", database.display()));
@@ -99,7 +109,7 @@ fn print_address(folder: &Path) -> bool {
     true
 }
 
-/// Does nothing if the child has ended.
+/// Sends a signal to `child`, unless it has already exited.
 fn send(child: &Child, signal: Signal) {
     if let Some(id) = child.id().and_then(|id| Pid::from_raw(i32::try_from(id).ok()?)) {
         kill_process(id, signal).ok();

@@ -1,4 +1,4 @@
-//! The hosts of an HTTPRoute of the Gateway API.
+//! Discovers targets from Gateway API `HTTPRoute` objects.
 
 use super::object::{Metadata, Site, Spec, plain_path};
 use crate::discover::endpoint::Scheme;
@@ -45,9 +45,11 @@ impl Spec for HttpRoute {
     const IS_OPTIONAL: bool = true;
 
     fn sites(&self, metadata: &Metadata) -> Vec<Site> {
-        // Only the Gateway knows the protocol, and reading it needs rights in its namespace.
+        // Infer the protocol from the parent references. Only the Gateway specifies it, and reading
+        // the Gateway would require permissions in its namespace.
         let is_plain = |parent: &Parent| parent.port == Some(80) || parent.section_name == "http";
         let is_http = !self.parent_refs.is_empty() && self.parent_refs.iter().all(is_plain);
+
         let matches = self.rules.iter().flat_map(|rule| &rule.matches);
         let matches = matches.filter(|one| one.path.r#type != "RegularExpression");
         let path = plain_path(matches.map(|one| one.path.value.as_str()));

@@ -1,4 +1,4 @@
-//! The hosts of an Ingress.
+//! Discovers targets from `Ingress` objects.
 
 use super::object::{Metadata, Site, Spec, plain_path};
 use crate::discover::endpoint::Scheme;
@@ -41,7 +41,8 @@ struct Tls {
 }
 
 impl Tls {
-    /// An entry without hosts stands for the controller's default certificate.
+    /// Returns `true` if this TLS entry applies to `host`. An entry without hosts selects the
+    /// controller's default certificate, so it always applies.
     fn covers(&self, host: &str) -> bool {
         let wildcard = host.split_once('.').map(|(_, domain)| format!("*.{domain}"));
         self.hosts.is_empty()
@@ -73,7 +74,8 @@ impl Spec for Ingress {
     }
 }
 
-/// Where a load balancer of AWS listens. It needs no `tls`, and HTTPS is preferred.
+/// Returns the scheme and port from AWS load balancer annotations, preferring HTTPS. These load
+/// balancers don't need a `tls` section.
 fn aws_listener(metadata: &Metadata) -> Option<(Scheme, Option<u16>)> {
     let Some(ports) = metadata.annotation(AWS_PORTS) else {
         return metadata.annotation(AWS_CERTIFICATE).map(|_| (Scheme::Https, None));

@@ -1,4 +1,4 @@
-//! Lists the objects of a cluster. It needs only the verb `list`.
+//! Discovers targets in a Kubernetes cluster. Only the `list` verb is required.
 
 mod http_route;
 mod ingress;
@@ -17,30 +17,30 @@ use std::path::{Path, PathBuf};
 use url::Url;
 
 const SERVICE_ACCOUNT: &str = "/var/run/secrets/kubernetes.io/serviceaccount";
-/// The objects of one answer.
+/// Number of objects to request per page.
 const PAGE_ITEMS: &str = "250";
-/// The most answers for one kind and namespace.
+/// Maximum number of pages to fetch for one kind in one namespace.
 const PAGES: usize = 400;
 
-/// Options of `hyperverge discover kubernetes`.
+/// Arguments for `hyperverge discover kubernetes`.
 #[derive(Debug, clap::Args)]
 pub struct Cluster {
-    /// The API server. Without it, the command uses the service account of its pod.
+    /// URL of the API server. Defaults to the in-cluster server, using the pod's service account.
     #[arg(long, value_name = "URL", value_parser = download::server_url)]
     server: Option<Url>,
     /// File with a bearer token for the API server.
     #[arg(long, value_name = "FILE", requires = "server")]
     token_file: Option<PathBuf>,
-    /// PEM file with the authority of the API server.
+    /// PEM file with the API server's CA certificate.
     #[arg(long, value_name = "FILE", requires = "server")]
     certificate_authority: Option<PathBuf>,
-    /// Only these namespaces.
+    /// Only discover objects in these namespaces.
     #[arg(short, long = "namespace", value_name = "NAME", value_delimiter = ',', value_parser = namespace)]
     namespaces: Vec<String>,
-    /// Only objects with these labels, such as `team=payments,tier!=test`.
+    /// Only discover objects that match this label selector, such as `team=payments,tier!=test`.
     #[arg(short = 'l', long)]
     selector: Option<String>,
-    /// Only these kinds of objects.
+    /// Only discover these kinds of object.
     #[arg(
         long = "kind",
         value_name = "KIND",
@@ -88,7 +88,8 @@ fn namespace(text: &str) -> Result<String, &'static str> {
 }
 
 impl Cluster {
-    /// The service account's token never goes to a server that an argument names.
+    /// Builds the API client. The service account token is never sent to a server specified with
+    /// `--server`.
     pub(super) fn api(&self) -> Result<Api> {
         if let Some(server) = &self.server {
             return Api::new(
@@ -97,6 +98,7 @@ impl Cluster {
                 self.certificate_authority.as_deref(),
             );
         }
+
         let variable = |name| std::env::var(name).context("outside a cluster, --server is needed");
         let host = variable("KUBERNETES_SERVICE_HOST")?;
         let host = if host.contains(':') { format!("[{host}]") } else { host };
@@ -149,6 +151,7 @@ impl Api {
         url.set_path(&format!("{}/{}/{scope}", self.server.path().trim_end_matches('/'), S::API));
         url.query_pairs_mut().append_pair("limit", PAGE_ITEMS);
         url.query_pairs_mut().extend_pairs(selector.map(|labels| ("labelSelector", labels)));
+
         let mut next = url.clone();
         for number in 0..PAGES {
             let page: Page<S> = match self.downloader.get(next).await {

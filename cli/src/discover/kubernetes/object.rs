@@ -1,4 +1,4 @@
-//! What all kinds of objects share: their annotations, and the names of their targets.
+//! Annotation handling and target naming shared by all Kubernetes object kinds.
 
 use crate::discover::endpoint::{Endpoint, Scheme};
 use crate::discover::target::{Listing, Object, Target, Texts};
@@ -11,23 +11,24 @@ const DISCOVER: &str = "hyperverge/discover";
 pub(super) const PATH: &str = "hyperverge/path";
 pub(super) const PORT: &str = "hyperverge/port";
 const SCHEME: &str = "hyperverge/scheme";
-/// cert-manager labels the Ingresses and routes that it creates for a few seconds.
+/// The label that cert-manager sets on the short-lived Ingresses and routes it creates for ACME
+/// challenges.
 const ACME_SOLVER: &str = "acme.cert-manager.io/http01-solver";
 
-/// The `spec` of one kind of object.
+/// The `spec` of a Kubernetes object kind that can yield targets.
 pub(super) trait Spec: DeserializeOwned {
     const KIND: &str;
     const API: &str;
     const PLURAL: &str;
-    /// Whether a cluster may lack the kind.
+    /// Whether the kind may be missing from a cluster.
     const IS_OPTIONAL: bool = false;
-    /// Whether objects count only with the annotation [`DISCOVER`].
+    /// Whether objects must opt in with [`DISCOVER_ANNOTATION`].
     const NEEDS_ANNOTATION: bool = false;
 
     fn sites(&self, metadata: &Metadata) -> Vec<Site>;
 }
 
-/// A host of an object, before annotations change its defaults.
+/// A host exposed by an object, before annotation overrides are applied.
 #[derive(Debug)]
 pub(super) struct Site {
     pub(super) host: String,
@@ -57,7 +58,7 @@ impl Metadata {
         self.annotations.get(key).map(|value| value.trim()).filter(|value| !value.is_empty())
     }
 
-    /// The port of the annotation, or else `usual`.
+    /// Returns the port from the annotation, or `default` if there is no annotation.
     pub(super) fn port(&self, usual: Option<u16>) -> Result<Option<u16>, String> {
         let Some(text) = self.annotation(PORT) else { return Ok(usual) };
         text.parse().map(Some).map_err(|_| format!("{PORT} is `{text}`, which is not a port"))
@@ -81,23 +82,26 @@ impl Metadata {
 }
 
 impl<S: Spec> Item<S> {
-    /// Adds a target for each host.
+    /// Adds one target to `listing` for each of the object's hosts.
     pub(super) fn add_to(&self, listing: &mut Listing) -> anyhow::Result<()> {
         let metadata = &self.metadata;
         let is_usual = !S::NEEDS_ANNOTATION && !metadata.labels.contains_key(ACME_SOLVER);
         if metadata.is_wanted(is_usual) == Ok(false) {
             return Ok(());
         }
+
         let (namespace, name) = (metadata.namespace.clone(), metadata.name.clone());
         let title = format!("{} {namespace}/{name}", S::KIND);
         let sites = self.spec.as_ref().map(|spec| spec.sites(metadata)).unwrap_or_default();
         if sites.is_empty() {
             listing.notes.push(format!("{title}: it names no host"));
         }
+
         let monitor_labels = Texts::new([("namespace".to_owned(), namespace.clone())].into());
         let labels = Texts::new(metadata.labels.clone());
         let annotations = Texts::new(metadata.annotations.clone());
         let object = Object { kind: S::KIND, namespace, name, annotations };
+
         let mut hosts = BTreeSet::new();
         for site in sites.iter().filter(|site| hosts.insert(&site.host)) {
             let origin = format!("{title} ({})", site.host);
@@ -119,7 +123,8 @@ impl<S: Spec> Item<S> {
     }
 }
 
-/// The shortest path that is no pattern, or else `/`. AWS writes the prefix `/users` as `/users/*`.
+/// Returns the shortest path that isn't a pattern, or `/` if there is none. AWS prefixes such as
+/// `/users/*` are treated as `/users`.
 pub(super) fn plain_path<'a>(paths: impl Iterator<Item = &'a str>) -> String {
     let paths = paths.map(|path| {
         path.strip_suffix("/*").map_or(path, |it| if it.is_empty() { "/" } else { it })

@@ -1,4 +1,4 @@
-//! The address of a Service inside its cluster.
+//! Discovers the in-cluster address of a `Service`.
 
 use super::object::{Metadata, PATH, PORT, Site, Spec};
 use crate::discover::endpoint::Scheme;
@@ -21,7 +21,7 @@ struct Port {
 
 impl Port {
     fn scheme(&self) -> Option<Scheme> {
-        // A name such as `http-metrics` begins with its protocol.
+        // By convention, port names such as `http-metrics` start with the protocol.
         let protocol = self.app_protocol.as_deref().or(self.name.split('-').next())?;
         Scheme::parse(protocol).ok()
     }

@@ -1,4 +1,4 @@
-//! The targets of each kind of object.
+//! Tests for the targets discovered from each kind of Kubernetes object.
 
 use super::http_route::HttpRoute;
 use super::ingress::Ingress;
