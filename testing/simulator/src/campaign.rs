@@ -1,4 +1,4 @@
-//! Many seeds, on every core, with a summary.
+//! Runs many generated scenarios in parallel and summarises the results.
 
 use crate::command::{CommandError, simulate};
 use crate::generate::{scenario, shrink};
@@ -8,7 +8,7 @@ use std::path::{Path, PathBuf};
 use std::sync::Mutex;
 use std::sync::atomic::{AtomicU64, Ordering};
 
-/// What many runs showed together.
+/// Totals across all runs in a campaign.
 #[derive(Debug, Default, Clone, PartialEq, Eq)]
 pub struct Summary {
     pub seeds: u64,
@@ -24,12 +24,12 @@ pub struct Summary {
     pub region_incidents: u64,
     pub groups: u64,
     pub votes_lost: u64,
-    /// Changes of monitors.
+    /// Number of monitor edits, pauses, resumptions and deletions.
     pub changes: u64,
-    /// Confirmations that a cap kept from being asked for.
+    /// Number of confirmation rounds skipped because of a limit.
     pub capped: u64,
     pub judged: Judged,
-    /// Seeds that broke an invariant, with what they broke first.
+    /// The seeds that violated an invariant, each with its first violation.
     pub broken: Vec<(u64, String)>,
 }
 
@@ -44,6 +44,7 @@ impl Summary {
         self.incidents += report.incidents.len() as u64;
         self.pages += report.pages.len() as u64;
         self.suppressed += report.suppressed.len() as u64;
+
         let about = |kind: &str| {
             report.incidents.iter().filter(|it| it.subject_kind == kind).count() as u64
         };
@@ -55,6 +56,7 @@ impl Summary {
         self.capped += caps.map(|(_, count)| count).sum::<u64>();
         self.changes += report.changes.len() as u64;
         self.judged.add(&report.judged);
+
         if let Some(first) = report.violations.first() {
             self.broken.push((seed, first.clone()));
         }
@@ -104,6 +106,7 @@ impl std::fmt::Display for Summary {
         writeln!(f, "| verdicts recounted | {} |", judged.verdicts)?;
         writeln!(f, "| outages compared with history | {} |", judged.outages)?;
         writeln!(f, "| edits, pauses, resumptions and deletions | {} |", self.changes)?;
+
         if !self.broken.is_empty() {
             writeln!(f)?;
         }
@@ -114,11 +117,12 @@ impl std::fmt::Display for Summary {
     }
 }
 
-/// Runs the scenarios of `count` seeds from `from`.
+/// Runs the scenarios for `count` consecutive seeds, starting at `first_seed`.
 pub fn run(from: u64, count: u64) -> Summary {
     let next = AtomicU64::new(from);
     let summary = Mutex::new(Summary::default());
     let cores = std::thread::available_parallelism().map_or(1, usize::from);
+
     std::thread::scope(|scope| {
         for _ in 0..cores {
             scope.spawn(|| {
@@ -140,6 +144,7 @@ pub fn run(from: u64, count: u64) -> Summary {
             });
         }
     });
+
     let mut summary = match summary.into_inner() {
         Ok(summary) => summary,
         Err(poisoned) => poisoned.into_inner(),
@@ -148,7 +153,7 @@ pub fn run(from: u64, count: u64) -> Summary {
     summary
 }
 
-/// One seed; a panic is its own fault, and no other seed's.
+/// Runs one seed, catching any panic so that it doesn't affect other seeds.
 fn run_one(seed: u64) -> Result<Report, String> {
     let made = scenario(seed).map_err(|error| error.to_string())?;
     let run = std::panic::AssertUnwindSafe(|| simulate(&made, seed));
@@ -159,18 +164,20 @@ fn run_one(seed: u64) -> Result<Report, String> {
     })
 }
 
-/// Writes the scenario of a failing seed, as small as it still fails, into `dir`.
+/// Minimises the scenario of a failing seed and writes it to `dir`.
 pub fn keep(seed: u64, dir: &Path) -> Result<PathBuf, CommandError> {
     let path = dir.join(format!("seed-{seed}.toml"));
     let name = path.display().to_string();
     let failed = |source| CommandError::File { path: name.clone(), source };
     let made =
         scenario(seed).map_err(|source| CommandError::Scenario { path: name.clone(), source })?;
-    // What panics is kept as it is.
+
+    // A scenario that panics is saved without being minimised.
     let text = match run_one(seed) {
         Ok(_) => shrink(&made, seed).text(),
         Err(_) => made.text(),
     };
+
     std::fs::create_dir_all(dir).map_err(failed)?;
     std::fs::write(&path, text).map_err(failed)?;
     Ok(path)

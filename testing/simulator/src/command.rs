@@ -1,8 +1,7 @@
-//! The command line: `run`, `check`, `seeds`.
+//! The simulator's CLI, including `run`, `check` and `seeds`.
 //!
-//! Exit codes: 0, everything is as it must be; 1, an invariant is broken or an
-//! expectation not met; 2, the arguments or the scenario are wrong; 3, a file
-//! cannot be read or written.
+//! The exit code is 0 on success, 1 if an invariant or expectation is violated, 2 for invalid
+//! arguments or an invalid scenario, and 3 if a file can't be read or written.
 
 use crate::campaign;
 use crate::compare;
@@ -33,20 +32,20 @@ enum Command {
     Run {
         /// The scenario file. testing/simulator/README.md describes its format.
         scenario: PathBuf,
-        /// Seed of the random numbers. The default is `seed` in the file, or 1.
+        /// Random seed. Defaults to `seed` in the file, or 1.
         #[arg(long)]
         seed: Option<u64>,
         /// Print JSON instead of a table.
         #[arg(long)]
         json: bool,
     },
-    /// Check scenario files without running them.
+    /// Validate scenario files without running them.
     Check {
         /// The scenario files.
         #[arg(required = true)]
         scenarios: Vec<PathBuf>,
     },
-    /// Generate scenarios and check that no invariant is broken.
+    /// Run generated scenarios and check for invariant violations.
     Seeds {
         /// Number of scenarios, one for each seed.
         #[arg(long, default_value_t = 100)]
@@ -54,55 +53,54 @@ enum Command {
         /// The first seed.
         #[arg(long, default_value_t = 1)]
         from: u64,
-        /// Write a minimal version of each failing scenario to this folder.
+        /// Write a minimised version of each failing scenario to this directory.
         #[arg(long)]
         keep: Option<PathBuf>,
-        /// Print the scenario of the first seed, and run nothing.
+        /// Print the scenario for the first seed without running it.
         #[arg(long)]
         show: bool,
     },
-    /// Run scenarios and write their mails and webhooks, one Markdown file for each scenario.
+    /// Run scenarios and write their emails and webhooks to one Markdown file per scenario.
     Notifications {
         /// The scenario files.
         #[arg(required = true)]
         scenarios: Vec<PathBuf>,
-        /// Folder for the Markdown files. It is created if it does not exist.
+        /// Output directory for the Markdown files, which is created if necessary.
         #[arg(long)]
         into: PathBuf,
     },
-    /// Measure how soon people hear that a share of the requests fails.
+    /// Measure the time to notification when only a percentage of requests fail.
     Partial {
-        /// Number of runs for each share.
+        /// Number of runs for each failure rate.
         #[arg(long, default_value_t = 200)]
         seeds: u64,
     },
     /// Compare HyperVerge with the alert rules of other systems on generated faults.
     Compare {
-        /// Number of faults.
+        /// Number of faults to generate.
         #[arg(long, default_value_t = 600)]
         faults: u64,
-        /// Seed of the random numbers.
+        /// Random seed.
         #[arg(long, default_value_t = 1)]
         seed: u64,
         /// Print JSON instead of tables.
         #[arg(long)]
         json: bool,
-        /// Print the scenario of the fault with this number, and run nothing.
+        /// Print the scenario for this fault number without running it.
         #[arg(long)]
         show: Option<u64>,
     },
 }
 
-/// How it ended.
+/// The result of a command that ran to completion.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub enum Ended {
     Well,
-    /// Something is not as it must be.
+    /// An invariant, expectation or goal was violated.
     Broken,
 }
 
 impl Ended {
-    /// The process's exit code.
     pub fn code(self) -> ExitCode {
         match self {
             Self::Well => ExitCode::SUCCESS,
@@ -111,7 +109,7 @@ impl Ended {
     }
 }
 
-/// Why a command could not be run.
+/// An error that prevented a command from running.
 #[derive(Debug, thiserror::Error)]
 pub enum CommandError {
     #[error("{path}: {source}")]
@@ -123,7 +121,6 @@ pub enum CommandError {
 }
 
 impl CommandError {
-    /// The process's exit code.
     pub fn code(&self) -> ExitCode {
         match self {
             Self::Scenario { .. } => ExitCode::from(2),
@@ -133,7 +130,7 @@ impl CommandError {
 }
 
 impl Arguments {
-    /// Runs the command; what it says goes to `out`.
+    /// Runs the command, writing its output to `out`.
     pub fn run(self, out: &mut impl Write) -> Result<Ended, CommandError> {
         match self.command {
             Command::Run { scenario, seed, json } => {
@@ -230,7 +227,7 @@ fn made_up(source: Unreadable) -> CommandError {
     CommandError::Scenario { path: "a generated fault".to_owned(), source }
 }
 
-/// Runs a scenario under the product's rule.
+/// Runs a scenario with HyperVerge's alerting logic.
 pub fn simulate(scenario: &Scenario, seed: u64) -> Report {
     let mut world = World::new(scenario, Options { seed, decides: true });
     world.run();
@@ -249,6 +246,7 @@ pub fn load(path: &Path) -> Result<Scenario, CommandError> {
         let source = Unreadable::Problems(vec![FieldProblem::new("the file", rule)]);
         return Err(CommandError::Scenario { path: name, source });
     }
+
     let stem = path.file_stem().map(|stem| stem.to_string_lossy().into_owned());
     scenario::read_written(&text, &stem.unwrap_or_default())
         .map_err(|source| CommandError::Scenario { path: name.clone(), source })

@@ -1,23 +1,23 @@
-//! A whole fleet in one thread on virtual time.
+//! A deterministic simulator that runs an entire fleet on one thread, in virtual time.
 //!
-//! Agents run the product's schedule, clock, batcher, spool index and session; the
-//! control plane runs the product's assignment, liveness, correlation, incidents
-//! and notices over tables in memory. Targets, links and processes fail by script
-//! ([`scenario`]), and a plain model beside it ([`mod@reference`]) says what must be
-//! true all the same. One seed is one run.
+//! Simulated agents use the production schedule, clock, batcher, spool index and session. The
+//! simulated control plane runs the production assignment, liveness, correlation, incident and
+//! notification logic on in-memory tables. A [`scenario`] injects faults into targets, links and
+//! processes, and a simple [`mod@reference`] model checks that the invariants still hold. Each seed
+//! determines exactly one run.
 //!
-//! | module | is |
+//! | Module | Purpose |
 //! |---|---|
-//! | [`scenario`] | what a file says |
-//! | [`world`] | targets, links, time |
-//! | [`agent`], [`control`] | thin shells around the product's decisions |
-//! | [`mod@reference`] | what must be true |
-//! | [`rule`], [`rules`] | the seam for other rules over the same world, and other systems' rules |
-//! | [`compare`] | the labelled campaign: the product's rule beside theirs |
-//! | [`report`] | what is printed |
-//! | [`generate`], [`campaign`] | scenarios made up by seeds, many at a time |
+//! | [`scenario`] | The scenario file format |
+//! | [`world`] | Simulated targets, links and time |
+//! | [`agent`], [`control`] | Thin drivers around the production logic |
+//! | [`mod@reference`] | Invariant checks |
+//! | [`rule`], [`rules`] | An interface for alternative alerting rules, and models of other systems' rules |
+//! | [`compare`] | Compares HyperVerge with those rules on labelled faults |
+//! | [`report`] | Output formatting |
+//! | [`generate`], [`campaign`] | Generates scenarios from seeds and runs them in bulk |
 //!
-//! `testing/simulator/README.md` is the manual.
+//! Start with `testing/simulator/README.md`, which explains how to use the simulator.
 
 pub mod agent;
 pub mod campaign;

@@ -1,20 +1,20 @@
-//! Every limit of the simulator.
+//! Limits enforced by the simulator.
 
-/// Monitors of one scenario.
+/// Maximum number of monitors in a scenario.
 pub const MONITORS: usize = 20_000;
-/// Regions of one scenario.
+/// Maximum number of regions in a scenario.
 pub const REGIONS: usize = 64;
-/// Agents of one region.
+/// Maximum number of agents in a region.
 pub const AGENTS: u32 = 20;
-/// Replicas of the control plane.
+/// Maximum number of control plane replicas.
 pub const REPLICAS: u32 = 5;
-/// Faults of one scenario.
+/// Maximum number of faults in a scenario.
 pub const FAULTS: usize = 1_000;
-/// The longest run, ms: a week.
+/// Maximum duration of a run (one week), in milliseconds.
 pub const DURATION_MS: i64 = 7 * 24 * 3_600_000;
-/// Channels of one scenario.
+/// Maximum number of channels in a scenario.
 pub const CHANNELS: usize = 100;
-/// Violations that are described one by one.
+/// Maximum number of violations that are reported individually.
 pub const VIOLATIONS: usize = 50;
-/// Scenario files are no larger, bytes.
+/// Maximum size of a scenario file, in bytes.
 pub const FILE_BYTES: u64 = 4 * 1024 * 1024;

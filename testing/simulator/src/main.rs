@@ -1,4 +1,5 @@
-//! The entry point: reads the arguments, runs the command, says what went wrong.
+//! Entry point of `hyperverge-sim`, which parses the arguments, runs the command and reports any
+//! error. The commands are defined in the library's `command` module.
 
 use clap::Parser;
 use hyperverge_sim::command::Arguments;

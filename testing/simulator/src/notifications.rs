@@ -1,4 +1,4 @@
-//! What people and programs are sent in a scenario, as a page to read.
+//! Renders the notifications sent in a scenario as a Markdown page.
 
 use crate::control::note::Note;
 use crate::scenario::Scenario;
@@ -13,10 +13,11 @@ use hyperverge_control_core::time_text::utc;
 use serde_json::{Value, json};
 use std::collections::BTreeMap;
 
-/// Runs the scenario and writes down each notification, as a mail and as a webhook's request.
+/// Runs the scenario and renders each notification as both an email and a webhook request.
 pub fn page(scenario: &Scenario) -> String {
     let mut world = World::new(scenario, Options { seed: scenario.seed, decides: true });
     world.run();
+
     let mut page = format!("# {}\n", scenario.description);
     let mut openings: BTreeMap<IncidentId, Notice> = BTreeMap::new();
     for line in &world.lines {
@@ -26,6 +27,7 @@ pub fn page(scenario: &Scenario) -> String {
         let channels = sent.channels.iter().map(|channel| world.cast.channels[*channel].as_str());
         let channels: Vec<&str> = channels.collect();
         let outgoing = outgoing(notice, openings.get(&notice.incident_id), &channels, now);
+
         let (when, to) = (utc(Timestamp::from_millis(now)), channels.join(", "));
         page.push_str(&format!("\n## {when}, to {to}\n\n"));
         page.push_str(&format!("Subject: **{}**\n\n", outgoing.message.headline));

@@ -1,32 +1,33 @@
-//! Measures how soon people hear that a share of the requests fails, and how often they hear a
-//! false all-clear.
+//! Measures how quickly partial failures trigger an alert, and how often they cause a false
+//! recovery notification.
 
 use crate::command::simulate;
 use crate::report::Report;
 use crate::scenario::{Scenario, Unreadable, read};
 use std::fmt;
 
-/// The shares in percent, each with the goal for its median delay, ms.
+/// Pairs of a failure percentage and the goal for its median alert delay, in milliseconds.
 const GOALS: [(u32, i64); 4] = [(10, 660_000), (20, 360_000), (33, 240_000), (50, 120_000)];
-/// The fault begins after the first and within the second, s. So it meets every part of the interval.
+/// Earliest start of the fault and the width of its start window, in seconds. Varying the start
+/// covers every phase of the check interval.
 const BEGINS_S: (u64, u64) = (240, 30);
 
-/// The runs of one share.
+/// The results of all runs with the same failure percentage.
 #[derive(Debug, Clone, Default, PartialEq, Eq)]
 pub struct Row {
     pub percent: u32,
     pub goal_ms: i64,
     pub runs: usize,
-    /// Until the first notification, for the runs that have one, sorted.
+    /// Sorted delays until the first notification. Runs without a notification are omitted.
     pub delays_ms: Vec<i64>,
-    /// The seeds with an all-clear during the fault, or more than two alerts.
+    /// Seeds that produced a recovery notification or more than two alerts during the fault.
     pub noisy: Vec<u64>,
-    /// The seeds that break an invariant, or lack the all-clear after the fault.
+    /// Seeds that violated an invariant or sent no recovery notification after the fault.
     pub broken: Vec<u64>,
 }
 
 impl Row {
-    /// `None` if people hear of it in at most half of the runs.
+    /// Returns the median alert delay, or `None` unless more than half of the runs sent an alert.
     pub fn median_ms(&self) -> Option<i64> {
         self.delays_ms.get(self.runs / 2).copied()
     }
@@ -71,12 +72,13 @@ impl fmt::Display for Row {
     }
 }
 
-/// The head of the table that the rows continue.
+/// Header of the Markdown results table.
 pub const HEAD: &str = "| requests that fail | somebody hears of it | median delay | goal | \
     a false all-clear, or more than two alerts |\n|---|---|---|---|---|";
 
-/// Runs each share with the seeds from 1 to `seeds`: three regions, every 30 s, the default policy,
-/// and a fault of two hours.
+/// Simulates each failure percentage with seeds 1 to `seeds`.
+///
+/// Each run uses three regions, a 30-second interval, the default policy and a two-hour fault.
 pub fn run(seeds: u64) -> Result<Vec<Row>, Unreadable> {
     let row = |(percent, goal_ms)| {
         let mut row = Row { percent, goal_ms, ..Row::default() };

@@ -1,9 +1,9 @@
-//! What happens next: events by time, and by the order in which they were asked
-//! for within a millisecond.
+//! The simulation's event queue. Events are ordered by time, and by insertion order within the same
+//! millisecond.
 
 use std::collections::BTreeMap;
 
-/// Events that are to come.
+/// A priority queue of scheduled events.
 #[derive(Debug)]
 pub(crate) struct Queue<E> {
     events: BTreeMap<(i64, u64), E>,
@@ -17,13 +17,13 @@ impl<E> Default for Queue<E> {
 }
 
 impl<E> Queue<E> {
-    /// `event` happens at `at`.
+    /// Schedules `event` for time `at`.
     pub(crate) fn push(&mut self, at: i64, event: E) {
         self.events.insert((at, self.next), event);
         self.next += 1;
     }
 
-    /// Takes the next event, with its time.
+    /// Removes and returns the earliest event and its time.
     pub(crate) fn pop(&mut self) -> Option<(i64, E)> {
         self.events.pop_first().map(|((at, _), event)| (at, event))
     }

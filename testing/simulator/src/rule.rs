@@ -1,23 +1,22 @@
-//! Other rules beside the product's, over the same world.
+//! An interface for running other alerting rules alongside HyperVerge's in the same simulation.
 //!
-//! A [`Rule`] is shown every observation as it is stored, once, and the fleet as
-//! the control plane sees it, and says which pages it would send. It changes
-//! nothing: any number of rules can watch one run. Without confirmations
-//! ([`crate::world::Options::decides`] is false) the agents keep to their
-//! schedules alone, so that every rule has the same probe budget.
+//! A [`Rule`] receives each result once, as it is stored, along with the control plane's view of
+//! the fleet, and reports the alerts it would send. Rules have no side effects, so any number of
+//! them can observe one run. If [`crate::world::Options::decides`] is `false`, agents run no
+//! confirmation checks, so that every rule has the same check budget.
 //!
-//! To add one: implement [`Rule`], and hand it to [`crate::world::World::watch`].
+//! To add a rule, implement [`Rule`] and pass it to [`crate::world::World::watch`].
 
 use crate::control::note::StoredResult;
 use crate::world::cast::{Cast, MonitorIndex};
 use hyperverge_control_core::notification::NoticeKind;
 
-/// Decides about pages.
+/// An alerting rule, which turns check results into alerts.
 pub trait Rule: std::fmt::Debug {
-    /// What it is called in tables.
+    /// Returns the name shown in result tables.
     fn name(&self) -> &str;
 
-    /// An observation was stored at `now`.
+    /// Handles a check result that was stored at `now`.
     fn observe(
         &mut self,
         seen: &StoredResult,
@@ -26,24 +25,24 @@ pub trait Rule: std::fmt::Debug {
         pages: &mut Vec<RulePage>,
     );
 
-    /// A second passed.
+    /// Called once per simulated second.
     fn tick(&mut self, fleet: &Fleet<'_>, now: i64, pages: &mut Vec<RulePage>);
 }
 
-/// The fleet as the control plane sees it now.
+/// The control plane's current view of the agents.
 #[derive(Debug)]
 pub struct Fleet<'a> {
     pub cast: &'a Cast,
-    /// By agent: whether it has a session.
+    /// Whether each agent has a session, by agent index.
     pub connected: &'a [bool],
 }
 
-/// A page that a rule sends.
+/// An alert sent by a rule.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct RulePage {
     pub kind: NoticeKind,
-    /// Whom it is about; several where the rule groups.
+    /// The affected monitors. There can be several if the rule groups alerts.
     pub monitors: Vec<MonitorIndex>,
-    /// How much of the time until now was waiting for what belongs to it, ms.
+    /// Time spent waiting for related alerts, in milliseconds.
     pub waited: i64,
 }

@@ -1,4 +1,4 @@
-//! What makes a process move: time, answers of targets, messages.
+//! Drives an agent process in response to timers, check results and messages.
 
 use super::process::Process;
 use super::spool::SealOrder;
@@ -15,12 +15,12 @@ use std::sync::Arc;
 
 mod bytes_of;
 
-/// The clock's offset is written this often.
+/// How often the clock offset is saved to disk.
 const PERSIST_EVERY_MS: i64 = 30_000;
-/// How long an agent may work from a set.
+/// How long an assignment set stays valid.
 const LIFETIME_MS: i64 = 24 * 3_600_000;
 
-/// Where a process runs.
+/// The host state that a process can access while handling an event, and the actions it emits.
 struct Place<'a> {
     disk: &'a mut Disk,
     boot: Boot,
@@ -30,12 +30,12 @@ struct Place<'a> {
 }
 
 impl Agent {
-    /// Time passes. Says when to come again.
+    /// Handles a timer, and returns the resulting actions and the next wakeup time.
     pub fn wake(&mut self, cast: &Cast, now: i64) -> (Vec<Action>, Option<i64>) {
         self.with(cast, now, |process, place| process.look(place))
     }
 
-    /// A check is over.
+    /// Handles a completed check.
     pub fn answered(
         &mut self,
         cast: &Cast,
@@ -57,7 +57,7 @@ impl Agent {
         })
     }
 
-    /// A connection was made.
+    /// Handles a newly established connection.
     pub fn connected(
         &mut self,
         cast: &Cast,
@@ -71,7 +71,7 @@ impl Agent {
         })
     }
 
-    /// Something came over the link.
+    /// Handles a message from the control plane.
     pub fn received(
         &mut self,
         cast: &Cast,
@@ -84,7 +84,7 @@ impl Agent {
         })
     }
 
-    /// The connection is gone.
+    /// Handles the loss of the connection.
     pub fn disconnected(&mut self, cast: &Cast, now: i64) -> (Vec<Action>, Option<i64>) {
         self.with(cast, now, |process, place| {
             process.lose_connection(place);
@@ -107,6 +107,7 @@ impl Agent {
                 process.apply(&set, &mut place);
             }
         }
+
         act(process, &mut place);
         let wake = process.next_wake(place.boot, now);
         (place.actions, Some(wake))
@@ -114,7 +115,7 @@ impl Agent {
 }
 
 impl Process {
-    /// One turn of the engine's loop and of the link's.
+    /// Runs one iteration of the engine loop and the link loop.
     fn look(&mut self, place: &mut Place<'_>) {
         let at = self.now(place.boot, place.now);
         self.schedule.handle_timeout(at);
@@ -124,10 +125,12 @@ impl Process {
             self.schedule.handle_timeout(at);
             self.drain(place);
         }
+
         self.seal_if_due(place);
         if at.boot_ms - self.persisted_ms >= PERSIST_EVERY_MS {
             self.persist(place);
         }
+
         self.session.handle_timeout(at.boot_ms);
         self.converse(place);
     }
@@ -150,7 +153,8 @@ impl Process {
                     };
                     place.actions.push(Action::Probe { ticket: due.ticket, due: check });
                 }
-                // Slots counted from a boot mean nothing to anybody else.
+                // Only report missed slots once the clock is synchronised, because boot-relative
+                // slots mean nothing to the control plane.
                 Effect::Missed(missed) if dated => self.batcher.handle_missed(missed, boot_ms),
                 Effect::Missed(_) => {}
             }
@@ -162,6 +166,7 @@ impl Process {
         if at.boot_ms < self.batcher.next_seal_ms() {
             return;
         }
+
         let dated = self.clock.is_dated();
         let through = self.schedule.complete_through(at.control_ms).filter(|_| dated);
         let order = SealOrder {
@@ -170,10 +175,12 @@ impl Process {
             now_ms: dated.then_some(at.control_ms),
             established: self.session.is_established(),
         };
+
         let mut put_back: Vec<Missed> = Vec::new();
         let mut given_up = false;
         for mut draft in self.batcher.take(through, at.boot_ms) {
-            // As the agent's spool does: what is given up is not said to be complete.
+            // As in the real spool, don't claim that results are complete once a batch has been
+            // dropped.
             if given_up {
                 draft.complete_through_ms = None;
             }
@@ -193,7 +200,7 @@ impl Process {
         place.disk.offset = self.clock.saved(place.boot.id, boot_ms * 1_000);
     }
 
-    /// Does what the session decides.
+    /// Performs the effects requested by the session.
     fn converse(&mut self, place: &mut Place<'_>) {
         let boot_ms = place.boot.clock(place.now);
         while let Some(asked) = self.session.poll_effect(boot_ms, true) {
@@ -258,7 +265,8 @@ impl Process {
                     self.apply(set, place);
                 }
             }
-            // What is not taken is confirmed by the ordinary slots.
+            // A rejected confirmation request can be ignored, because the scheduled checks still
+            // confirm the failure.
             Down::Order(burst) => {
                 let _refused = self.schedule.handle_burst(*burst, self.now(place.boot, place.now));
             }
@@ -271,6 +279,7 @@ impl Process {
         let before = self.clock.offset_us();
         self.clock.handle_sample(sent_boot_ms * 1_000, received * 1_000, control_ms);
         let Some(after) = self.clock.offset_us() else { return };
+
         match before {
             None => {
                 self.schedule.reset(self.resume.clone());
@@ -286,7 +295,7 @@ impl Process {
         }
     }
 
-    /// Puts a set in force.
+    /// Replaces the scheduled assignments with those in `set`.
     fn apply(&mut self, set: &Arc<AgentSet>, place: &mut Place<'_>) {
         let dated = self.clock.is_dated();
         let at = self.now(place.boot, place.now);
@@ -309,10 +318,11 @@ impl Process {
                     first_slot,
                     target: monitor.monitor.host.as_str().into(),
                     check: it.monitor,
-                    first_due_ms: it.first_due_ms.filter(|_| dated),
+                    first_due_ms: if dated { it.first_due_ms } else { None },
                 }
             })
             .collect();
+
         let issued = if dated { set.issued_at } else { i64::MIN };
         self.schedule.replace(assigned, issued, at.boot_ms + LIFETIME_MS, at);
         self.drain(place);

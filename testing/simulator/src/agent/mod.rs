@@ -1,8 +1,8 @@
-//! An agent: the product's schedule, clock, batcher, spool index and session, with
-//! a shell as thin as the real one's (`agent/src/engine/`, `agent/src/link/`).
+//! A simulated agent, which drives the production schedule, clock, batcher, spool index and session
+//! in the same way as `agent/src/engine/` and `agent/src/link/`.
 //!
-//! [`Agent`] holds what survives a crash: the disk and the boot. [`Process`] is
-//! what a crash ends. Both answer with [`Action`]s, which the world carries out.
+//! [`Agent`] holds the disk and boot state, which survive a crash, while [`Process`] holds the
+//! in-memory state. Both return [`Action`]s for the simulated world to perform.
 
 mod drive;
 mod process;
@@ -19,18 +19,18 @@ use std::sync::Arc;
 pub use process::Process;
 pub use spool::Disk;
 
-/// The assignments of one agent, as the control plane stores them.
+/// One agent's assignment set, as stored by the control plane.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct AgentSet {
     pub version: i64,
     /// The version in which the content last changed.
     pub content_version: i64,
-    /// Control-plane time, ms.
+    /// When the set was issued, in milliseconds of control plane time.
     pub issued_at: i64,
     pub places: Vec<Place>,
 }
 
-/// One assignment in a set.
+/// One monitor assignment within a set.
 #[derive(Debug, Clone, PartialEq, Eq, PartialOrd, Ord)]
 pub struct Place {
     pub monitor: MonitorIndex,
@@ -38,11 +38,11 @@ pub struct Place {
     pub anchor_ms: i64,
     pub interval_ms: i64,
     pub first_slot: i64,
-    /// When the first slot is due, if that is later than its beginning.
+    /// When the first check is due, if that is after the start of its slot.
     pub first_due_ms: Option<i64>,
 }
 
-/// From an agent to the control plane.
+/// A message from an agent to the control plane.
 #[derive(Debug, Clone)]
 pub enum Up {
     Hello { boot_ms: i64, set_version: i64 },
@@ -50,7 +50,7 @@ pub enum Up {
     Batch(Arc<ResultBatch>),
 }
 
-/// From the control plane to an agent.
+/// A message from the control plane to an agent.
 #[derive(Debug, Clone)]
 pub enum Down {
     Welcome(Welcome),
@@ -59,77 +59,79 @@ pub enum Down {
     Refused(Refusal),
     Set(Arc<AgentSet>),
     Order(Burst),
-    /// The connection ended.
+    /// The connection was closed.
     Closed,
 }
 
-/// What the world has to do for an agent.
+/// An operation that the simulated world performs on an agent's behalf.
 #[derive(Debug)]
 pub enum Action {
     Send(Up),
-    /// A check starts; it is over when the target has answered.
+    /// Starts a check, which completes when the target responds.
     Probe {
         ticket: Ticket,
         due: Check,
     },
-    /// Try to connect after so many ms.
+    /// Attempts to connect after a delay.
     Connect {
         after: i64,
     },
-    /// Give the connection up.
+    /// Closes the connection.
     Close,
-    /// The control plane acknowledged a batch.
+    /// Reports that the control plane acknowledged a batch.
     Acknowledged {
         lane: Lane,
         batch: Arc<ResultBatch>,
     },
 }
 
-/// A check that runs.
+/// A check in progress.
 #[derive(Debug, Clone)]
 pub struct Check {
     pub monitor: MonitorIndex,
     pub revision: u64,
     pub slot: i64,
-    /// It answers a burst.
+    /// The confirmation round that this check belongs to, if any.
     pub burst: Option<BurstCheck>,
     pub due_ms: i64,
-    /// Control-plane time as the agent knows it, or the boot's; µs.
+    /// Start time in microseconds, using the agent's estimate of control plane time, or the boot
+    /// clock if `undated` is set.
     pub started_us: i64,
     pub undated: bool,
 }
 
-/// One agent.
+/// A simulated agent and its host.
 #[derive(Debug)]
 pub struct Agent {
     pub index: AgentIndex,
     pub disk: Disk,
     pub boot: Boot,
-    /// `None` while it does not run.
+    /// The running process, or `None` while the agent is stopped.
     pub process: Option<Process>,
-    /// Rises with each process; what was meant for an older one is void.
+    /// Incremented on every start and crash, so that events for an earlier process can be
+    /// discarded.
     pub epoch: u64,
-    /// Its host sleeps until then.
+    /// When the host resumes, if it is suspended.
     pub asleep_until: Option<i64>,
 }
 
-/// Since when the host is up.
+/// Identifies one boot of an agent's host.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub struct Boot {
     pub id: [u8; 16],
-    /// Virtual time, ms.
+    /// When the host booted, in milliseconds of virtual time.
     pub at: i64,
 }
 
 impl Boot {
-    /// The boot clock, ms. It runs on while the host sleeps.
+    /// Returns the milliseconds since boot, including any time spent suspended.
     pub fn clock(&self, now: i64) -> i64 {
         now - self.at
     }
 }
 
 impl Agent {
-    /// An agent that was enrolled just now and is about to start.
+    /// Creates a newly enrolled agent that hasn't started yet.
     pub fn new(index: AgentIndex) -> Self {
         Self {
             index,
@@ -141,14 +143,14 @@ impl Agent {
         }
     }
 
-    /// Starts a process.
+    /// Starts a new agent process.
     pub fn start(&mut self, now: i64) -> Vec<Action> {
         self.epoch += 1;
         self.process = Some(Process::new(&self.disk, self.boot, now));
         vec![Action::Connect { after: 0 }]
     }
 
-    /// The process ends at once, or the whole host.
+    /// Kills the agent process immediately, optionally rebooting the host.
     pub fn crash(&mut self, kind: FaultKind, reboot: bool, now: i64) {
         self.process = None;
         self.epoch += 1;
@@ -162,11 +164,11 @@ fn boot(agent: AgentIndex, number: u64, at: i64) -> Boot {
     let mut id = [0; 16];
     id[..8].copy_from_slice(&(agent as u64 + 1).to_be_bytes());
     id[8..].copy_from_slice(&number.to_be_bytes());
-    // A host is up for a while before an agent runs on it.
+    // Backdate the boot, because a host has been up for a while before its agent starts.
     Boot { id, at: at - 60_000 }
 }
 
-/// The offset that a process of this boot may use.
+/// Returns the clock offset saved on disk, which a new process can reuse within the same boot.
 pub(super) fn saved_offset(disk: &Disk) -> Option<&SavedOffset> {
     disk.offset.as_ref()
 }

@@ -1,4 +1,4 @@
-//! What a crash ends.
+//! An agent's in-memory state, which is lost in a crash.
 
 use super::{Agent, Boot, Disk, saved_offset};
 use crate::world::cast::MonitorIndex;
@@ -9,10 +9,10 @@ use hyperverge_agent_core::reconnects::Reconnects;
 use hyperverge_agent_core::schedule::{Caps, Now, Resume, Schedule};
 use hyperverge_agent_core::session::Session;
 
-/// The product's defaults.
+/// The production agent's default concurrency limits.
 const CAPS: Caps = Caps { in_flight: 2_000, per_target: 500 };
 
-/// A running agent.
+/// A running agent process.
 #[derive(Debug)]
 pub struct Process {
     pub(super) schedule: Schedule<MonitorIndex>,
@@ -21,14 +21,15 @@ pub struct Process {
     pub(super) session: Session,
     pub(super) set_version: i64,
     pub(super) persisted_ms: i64,
-    /// What to resume once the time is known.
+    /// The previous process's progress, which the schedule resumes from once the clock is
+    /// synchronised.
     pub(super) resume: Resume,
-    /// Whether a set is in force.
+    /// Whether the assignment set on disk, if any, has been applied since startup.
     pub(super) started: bool,
     pub reconnects: Reconnects,
-    /// The connection it has, by number.
+    /// The ID of the current connection, if any.
     pub connection: Option<u64>,
-    /// When it wants to be woken; a wake for another time is void.
+    /// The scheduled wakeup time. Wakeups for any other time are stale and ignored.
     pub wake_at: Option<i64>,
 }
 
@@ -53,14 +54,15 @@ impl Process {
         }
     }
 
-    /// Both clocks; control-plane time is the boot's while it is not known.
+    /// Returns the current boot time and control plane time. Until the clock is synchronised, boot
+    /// time is used for both.
     pub(super) fn now(&self, boot: Boot, now: i64) -> Now {
         let boot_ms = boot.clock(now);
         let control_us = self.clock.control_us(boot_ms * 1_000).unwrap_or(boot_ms * 1_000);
         Now { control_ms: control_us.div_euclid(1_000), boot_ms }
     }
 
-    /// When it wants to be woken next, virtual time.
+    /// Returns the virtual time of the process's next wakeup.
     pub(super) fn next_wake(&self, boot: Boot, now: i64) -> i64 {
         let at = self.now(boot, now);
         let due = self.schedule.next_wakeup().map_or(i64::MAX, |due| due - at.control_ms);
@@ -71,11 +73,11 @@ impl Process {
     }
 }
 
-/// The engine looks around at least this often.
+/// Maximum time between iterations of the engine loop.
 const TICK_MS: i64 = 1_000;
 
 impl Agent {
-    /// Whether it can do anything at `now`.
+    /// Returns `true` if the process is running and its host isn't suspended at `now`.
     pub fn is_awake(&self, now: i64) -> bool {
         self.process.is_some() && self.asleep_until.is_none_or(|until| now >= until)
     }

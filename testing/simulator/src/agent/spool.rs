@@ -1,4 +1,5 @@
-//! The disk: sealed batches, the newest set and the clock's offset.
+//! An agent's simulated disk, which stores sealed batches, the latest assignment set and the clock
+//! offset.
 
 use super::AgentSet;
 use hyperverge_agent_core::Lane;
@@ -12,17 +13,17 @@ use std::collections::BTreeMap;
 use std::sync::Arc;
 use uuid::Uuid;
 
-/// The product's defaults.
+/// The production agent's default spool limits.
 const LIMITS: SpoolLimits = SpoolLimits { bytes: 256 << 20, age_ms: 7 * 24 * 3_600_000 };
-/// Batches of one segment file.
+/// Number of batches in each segment file.
 const SEGMENT_BATCHES: u64 = 64;
 
-/// What a crash leaves.
+/// The agent state that survives a crash.
 #[derive(Debug)]
 pub struct Disk {
     pub spool: Spool,
     pub batches: BTreeMap<(Lane, u64), Arc<ResultBatch>>,
-    /// Sealed batches with rows that are due after what is complete.
+    /// Sealed batches containing rows that are due after the spool's `complete_through` watermark.
     beyond: Vec<Arc<ResultBatch>>,
     sealed: u64,
     pub set: Option<Arc<AgentSet>>,
@@ -41,7 +42,7 @@ impl Disk {
         }
     }
 
-    /// What an earlier process had accounted for.
+    /// Returns the slots that earlier processes have already accounted for.
     pub(super) fn resume(&self) -> Resume {
         let through = self.spool.complete_through_ms();
         let mut resume = Resume { complete_through_ms: through, ..Resume::default() };
@@ -54,7 +55,8 @@ impl Disk {
         resume
     }
 
-    /// Numbers and keeps a draft; gives back what there was no room for.
+    /// Assigns a batch number to `draft` and stores it. If the spool is full, returns the missed
+    /// slots instead.
     pub(super) fn seal(
         &mut self,
         draft: Draft,
@@ -72,6 +74,7 @@ impl Disk {
         if admission == Admission::Nothing {
             return (None, missed);
         }
+
         let lane = self.spool.choose_lane(order.established, draft.complete_through_ms.is_some());
         let number = self.spool.next_number(lane);
         let through = draft.complete_through_ms;
@@ -92,8 +95,10 @@ impl Disk {
         (Some((lane, number)), Vec::new())
     }
 
-    /// Keeps a batch; `complete_through_ms` is how far all is sealed with it, which it may
-    /// not say itself as long as others wait.
+    /// Stores a sealed batch.
+    ///
+    /// `complete_through_ms` is the time up to which all results are now sealed. It is passed
+    /// separately because the batch itself may omit it while other batches are pending.
     fn keep(
         &mut self,
         (lane, number): (Lane, u64),
@@ -111,30 +116,32 @@ impl Disk {
             bytes: bytes + 64,
             rows: u32::try_from(batch.rows.len()).unwrap_or(u32::MAX),
             sealed_ms: order.now_ms.unwrap_or(0),
-            max_due_ms: due.filter(|_| !batch.undated).unwrap_or(i64::MIN),
+            max_due_ms: if batch.undated { i64::MIN } else { due.unwrap_or(i64::MIN) },
             complete_through_ms,
         };
+
         self.sealed += 1;
         self.spool.handle_sealed(sealed, false);
         self.spool.handle_complete_through(complete_through_ms, sealed.sealed_ms);
         if sealed.max_due_ms > i64::MIN {
             self.beyond.push(batch.clone());
         }
+
         let through = self.spool.complete_through_ms().unwrap_or(i64::MIN);
         self.beyond.retain(|batch| batch.rows.iter().any(|row| row.due_us / 1_000 > through));
         self.batches.insert((lane, number), batch);
         while self.spool.poll_deletable().is_some() {}
     }
 
-    /// The control plane has it; gives it back for the last time.
+    /// Removes and returns a batch that the control plane has acknowledged.
     pub(super) fn acknowledged(&mut self, lane: Lane, number: u64) -> Option<Arc<ResultBatch>> {
         self.spool.handle_acknowledged(lane, number);
         while self.spool.poll_deletable().is_some() {}
         self.batches.remove(&(lane, number))
     }
 
-    /// Fits a lane to what the control plane expects; whether that was possible
-    /// without anything lost.
+    /// Aligns a lane with the batch number that the control plane expects. Returns `true` if no
+    /// batches were lost.
     pub(super) fn reconcile(&mut self, lane: Lane, expected: Option<u64>) -> bool {
         let Some(expected) = expected else { return true };
         matches!(
@@ -144,12 +151,12 @@ impl Disk {
     }
 }
 
-/// Under what a batch is sealed.
+/// The agent state needed to seal a batch.
 #[derive(Debug)]
 pub(super) struct SealOrder {
     pub(super) boot_id: [u8; 16],
     pub(super) set_version: i64,
-    /// Control-plane time; `None` while undated.
+    /// The current control plane time, or `None` until the clock is synchronised.
     pub(super) now_ms: Option<i64>,
     pub(super) established: bool,
 }

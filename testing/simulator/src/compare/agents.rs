@@ -1,19 +1,20 @@
-//! Faults of agents, their hosts and their links: nobody's page, whatever they see.
+//! Generates faults in agents, their hosts and their links. These must never cause an outage alert,
+//! whatever the agents report.
 //!
-//! The hard ones have as many agents broken as make a quorum, so that no count of
-//! votes can tell them from an outage: two of three regions at nearly the same time,
-//! policies that one or two votes satisfy, fleets of a single region.
+//! In the hardest cases, the faulty agents form a quorum, so counting votes can't distinguish the
+//! fault from an outage. Examples are two of three regions failing almost simultaneously, a quorum
+//! of one or two, and a fleet with a single region.
 
 use super::kind::Draw;
 use serde_json::{Value, json};
 
-/// What makes an agent see failures that are not there.
+/// Fault kinds that make an agent report failures for healthy targets.
 const OWN_SIGHT: [&str; 3] = ["agent_dns", "agent_resolver", "agent_egress"];
-/// The second agent breaks within so long of the first, ms.
+/// Maximum delay between the first agent's fault and the second's.
 const NEARLY_MS: i64 = 20_000;
 
 impl Draw<'_> {
-    /// A process, a host or a link of one region; the other regions are well.
+    /// Breaks the process, host or link in one region, leaving the other regions healthy.
     pub(super) fn single_agent(mut self) -> Vec<Value> {
         let kind = self.one(&[
             "agent_crash",
@@ -33,6 +34,7 @@ impl Draw<'_> {
             "agent_crash" => more["reboot"] = self.random.chance(0.5).into(),
             _ => {}
         }
+
         let mut fault = self.fault(kind, lasts, more);
         if let (Value::Object(fault), "agent_clock") = (&mut fault, kind) {
             fault.remove("for");
@@ -40,14 +42,15 @@ impl Draw<'_> {
         vec![fault]
     }
 
-    /// Agents of fewer regions than any quorum see failures that are not there. In
-    /// every fourth case most of the others are cut off meanwhile.
+    /// Makes the agents in less than a quorum of regions report false failures. In a quarter of
+    /// cases, most other regions are partitioned at the same time.
     pub(super) fn own_sight(mut self, kinds: &[&'static str]) -> Vec<Value> {
         let count = self.fleet.count();
         let most = (count / 2).max(1);
         let many = if self.random.chance(0.3) { self.random.between(1, most) } else { 1 };
         let (kind, lasts, blind) = (self.one(kinds), self.lasts(), self.regions(many));
         let mut faults = vec![self.fault(kind, lasts, json!({ "regions": blind }))];
+
         if self.random.chance(0.25) {
             let others = self.fleet.regions.iter().filter(|region| !blind.contains(region));
             let silent: Vec<&String> = others.skip(1).collect();
@@ -58,8 +61,8 @@ impl Draw<'_> {
         faults
     }
 
-    /// The agents of as many regions as make a quorum, one after the other, of one
-    /// cause or of two.
+    /// Breaks the agents in a quorum of regions in quick succession, with the same or different
+    /// causes.
     pub(super) fn quorum_of_agents(mut self) -> Vec<Value> {
         let (regions, begin) = (self.regions(self.fleet.blinded), self.at);
         let mut kind = self.one(&OWN_SIGHT);
@@ -75,7 +78,7 @@ impl Draw<'_> {
         faults
     }
 
-    /// The only region: one of its agents, or all of them.
+    /// Breaks one or all of the agents in a single-region fleet.
     pub(super) fn lone_region(mut self) -> Vec<Value> {
         let (kind, lasts, regions) = (self.one(&OWN_SIGHT), self.lasts(), self.regions(1));
         let first: Vec<String> = regions.iter().map(|region| format!("{region}-1")).collect();

@@ -1,4 +1,4 @@
-//! One fault in one fleet: a scenario that a seed makes up.
+//! Generates comparison cases from a seed, each with one fault in one fleet.
 
 use super::CAMPAIGN;
 use super::fleet::Fleet;
@@ -7,25 +7,26 @@ use crate::random::{Random, Stream};
 use crate::scenario::{File, Scenario, Unreadable, read};
 use serde_json::json;
 
-/// Before it, everything is assigned and well, ms.
+/// Fault-free time at the start of a case, during which all monitors are assigned and become
+/// healthy.
 const CALM_MS: i64 = 180_000;
-/// The fault begins at any time within so long afterwards, ms.
+/// Maximum random delay between the end of the warm-up and the fault.
 const SPREAD_MS: i64 = 60_000;
-/// Seeds of one campaign lie so far from those of the next.
+/// Distance between the case seeds of consecutive campaigns.
 const SEEDS: u64 = 1_000_003;
 
-/// A fault to judge.
+/// A generated fault scenario on which the contenders are scored.
 #[derive(Debug, Clone)]
 pub struct Case {
-    /// From 0.
+    /// Zero-based index of the case.
     pub number: u64,
     pub kind: Kind,
     pub scenario: Scenario,
 }
 
 impl Case {
-    /// The `number`th fault of the campaign `seed`; from [`CAMPAIGN`] on, of those
-    /// after it.
+    /// Generates case `number` of the campaign for `seed`. Numbers from [`CAMPAIGN_SIZE`] upwards
+    /// continue with the following seeds.
     pub fn made_up(seed: u64, number: u64) -> Result<Self, Unreadable> {
         let (seed, within) = (seed.wrapping_add(number / CAMPAIGN), number % CAMPAIGN);
         let own = seed.wrapping_mul(SEEDS).wrapping_add(within);
@@ -35,10 +36,11 @@ impl Case {
         let fleet = Fleet::made_up(&kind.shape(&mut random), &mut random);
         let at = CALM_MS + random.between(0, SPREAD_MS);
         let faults = script(kind, &fleet, at, &mut random);
+
         let file = json!({
             "name": format!("campaign-{seed}-{within}"),
             "description": kind.name(),
-            // Scenario files hold signed numbers.
+            // Clear the top bit, because integers in scenario files are signed.
             "seed": own & i64::MAX.cast_unsigned(),
             "settle": "12m",
             "regions": fleet.region_entries,
@@ -50,7 +52,7 @@ impl Case {
         Ok(Self { number, kind, scenario: read(&text, "made-up")? })
     }
 
-    /// The same with `change` made to every monitor's entry: interval (ms) and regions.
+    /// Returns a copy of the scenario, with each monitor's interval and regions set by `configure`.
     pub(super) fn with_intervals(
         &self,
         change: impl Fn(&crate::scenario::Monitor) -> Probing,
@@ -61,20 +63,21 @@ impl Case {
             entry.insert("interval".into(), format!("{}ms", probing.interval).into());
             if let Some(region) = probing.only_from {
                 entry.insert("regions".into(), json!([region]));
-                // One place has no two votes, and who looks from there asks for none.
+                // Remove the quorum policy, since a single region can't supply two votes and
+                // single-location systems have no quorum.
                 entry.remove("policy");
             }
         }
+
         let text = toml::to_string(&file).map_err(|error| Unreadable::Syntax(error.to_string()))?;
         read(&text, &self.scenario.name)
     }
 }
 
-/// How a monitor is probed under another system.
+/// The schedule on which another system probes a monitor.
 #[derive(Debug, Clone)]
 pub(super) struct Probing {
-    /// ms.
     pub(super) interval: i64,
-    /// The one place; else every region.
+    /// The only region to probe from, or `None` for all regions.
     pub(super) only_from: Option<String>,
 }

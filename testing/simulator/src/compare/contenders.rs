@@ -1,19 +1,20 @@
-//! Who is compared, and what each is given to see.
+//! The alerting systems under comparison, and the probes that each one runs.
 //!
-//! Every contender lives through the same fault in the same fleet, with at least as
-//! many probes as the product made, the confirmations counted:
+//! All contenders face the same fault in the same fleet. Each gets at least as many probes as
+//! HyperVerge used, including its confirmation checks:
 //!
-//! | setting | its probes |
+//! | Mode | Probes |
 //! |---|---|
-//! | the product | slots, and confirmations when something fails |
-//! | slots | no confirmations; the interval is shorter by the share of the product's probes that were confirmations |
-//! | tried again | slots, and every failed check is tried again at once as that system does |
-//! | one place | the first region alone, as often as all regions together, but no faster than a check may last |
+//! | HyperVerge | Scheduled checks, plus confirmation checks after a failure |
+//! | Scheduled | No confirmation checks, but the interval is shortened by the fraction of HyperVerge's probes that were confirmations |
+//! | With retries | Scheduled checks, with failures retried immediately in the way that system does |
+//! | Single location | The first region only, at the combined rate of all regions, but with an interval of at least the timeout |
 //!
-//! `shown.rs` has the same rules shown the product's very observations, confirmations included.
+//! `shown.rs` evaluates the same rules on HyperVerge's own observations, including confirmation
+//! checks.
 //!
-//! To add one: a rule in `crate::rules`, its line in the setting it belongs to, and one
-//! in `shown.rs`.
+//! To add a contender, implement its rule in `crate::rules`, then list it under the appropriate
+//! mode here and in `shown.rs`.
 
 use super::case::{Case, Probing};
 use super::judge::{Page, of_product, of_rule};
@@ -23,23 +24,24 @@ use crate::rules::{Agreement, Half, InARow, Prometheus, Reporting};
 use crate::scenario::{Scenario, Unreadable, ms};
 use crate::world::{Options, Retries, World};
 
-/// What one contender did.
+/// The alerts that one contender sent in a case, and the probes it used.
 #[derive(Debug)]
 pub(super) struct Conduct {
     pub(super) name: String,
-    /// What it was shown, if it made no requests of its own.
+    /// Describes the observations that the contender was given, if it didn't run its own probes.
     pub(super) saw: Option<&'static str>,
     pub(super) pages: Vec<Page>,
-    /// Requests that were made for it, or whose outcome it used.
+    /// Number of probes that the contender ran or whose results it used.
     pub(super) probes: u64,
 }
 
-/// openstatus: four attempts, half a second, then half as long again each time.
+/// openstatus makes four attempts, with a delay that starts at 500 ms and grows by 50% each time.
 const OPENSTATUS: Retries = Retries { attempts: 4, wait: 500, growth: 50 };
-/// OneUptime: three attempts, a second apart.
+/// OneUptime makes three attempts, one second apart.
 const ONEUPTIME: Retries = Retries { attempts: 3, wait: 1_000, growth: 0 };
 
-/// The product, the world it decided in, and every other rule shown that world.
+/// Runs the case with HyperVerge. Returns the final world, HyperVerge's result, and the other
+/// rules' results on the same observations.
 pub(super) fn product(case: &Case) -> (World, Conduct, Vec<Conduct>) {
     let mut world = World::new(&case.scenario, Options { seed: case.scenario.seed, decides: true });
     let watchers = Watchers::of(&mut world);
@@ -66,13 +68,15 @@ fn slots() -> Vec<Box<dyn Rule>> {
     vec![Box::new(Reporting::default()), Box::new(Prometheus::default())]
 }
 
-/// The others, each in its own setting. `share`: of the product's probes, those of slots.
+/// Runs the other contenders, each with its own probes. `scheduled_fraction` is the fraction of
+/// HyperVerge's probes that were scheduled checks.
 pub(super) fn others(case: &Case, share: f64) -> Result<Vec<Conduct>, Unreadable> {
     let shorter = |interval: i64| shorter(interval, share);
     let everywhere = case.with_intervals(|monitor| {
         let least = ms(monitor.spec.timeout());
         Probing { interval: shorter(ms(monitor.spec.interval)).max(least), only_from: None }
     })?;
+
     let regions = case.scenario.regions.len();
     let count = i64::try_from(regions).unwrap_or(1).max(1);
     let first = case.scenario.regions.first().map(|region| region.name.clone());
@@ -81,6 +85,7 @@ pub(super) fn others(case: &Case, share: f64) -> Result<Vec<Conduct>, Unreadable
         let interval = shorter(ms(monitor.spec.interval) / count).max(least);
         Probing { interval, only_from: first.clone() }
     })?;
+
     let mut conducts = watched(&from_one_place, places(), None);
     conducts.extend(watched(&everywhere, halves(), Some(OPENSTATUS)));
     conducts.extend(watched(&everywhere, agreements(), Some(ONEUPTIME)));

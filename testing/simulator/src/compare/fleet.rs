@@ -1,24 +1,25 @@
-//! Fleets made up by a seed: regions, agents and monitors, with default policies but
-//! where the kind of fault asks for others.
+//! Generates fleets of regions, agents and monitors from a seed. Monitors use the default policy
+//! unless the fault kind requires another.
 
 use crate::random::Random;
 use serde_json::{Value, json};
 
-/// Where the targets are that share a provider.
+/// IP address prefix of the targets that share a hosting provider.
 pub(super) const PROVIDER_NETWORK: &str = "203.0.113.";
-/// A warning from here on, ms.
+/// Response time at which a check is degraded.
 const WARN_MS: i64 = 1_000;
-/// A failure from here on, ms.
+/// Response time at which a check fails.
 const TOO_SLOW_MS: i64 = 3_000;
 
-/// What a kind of fault asks of the fleet it happens in.
+/// The constraints that a fault kind places on its fleet.
 #[derive(Debug)]
 pub(super) struct Shape {
-    /// The fewest and the most.
+    /// Minimum and maximum number of regions.
     pub(super) regions: (i64, i64),
-    /// `policy.quorum` of every monitor.
+    /// The `policy.quorum` used by every monitor.
     pub(super) quorum: Value,
-    /// Regions whose agents are at fault, where those make a quorum; else 0.
+    /// Number of regions with faulty agents, for faults that affect a quorum of agents. Otherwise
+    /// 0.
     pub(super) blinded: i64,
 }
 
@@ -28,27 +29,25 @@ impl Default for Shape {
     }
 }
 
-/// A fleet as a scenario file says it.
+/// A generated fleet, in the scenario file format.
 #[derive(Debug)]
 pub(super) struct Fleet {
-    /// Names.
     pub(super) regions: Vec<String>,
-    /// Names.
     pub(super) monitors: Vec<String>,
     pub(super) region_entries: Vec<Value>,
     pub(super) monitor_entries: Vec<Value>,
     pub(super) replicas: i64,
-    /// As [`Shape::blinded`].
+    /// Number of regions with faulty agents, copied from [`FleetShape::faulty_regions`].
     pub(super) blinded: i64,
 }
 
 impl Fleet {
-    /// How many regions.
     pub(super) fn count(&self) -> i64 {
         i64::try_from(self.regions.len()).unwrap_or(i64::MAX)
     }
 
-    /// Regions as `shape` says, 6 to 12 monitors of which 3 to 5 share a provider.
+    /// Generates a fleet with the regions specified by `shape` and 6 to 12 monitors, of which 3 to
+    /// 5 share a provider.
     pub(super) fn made_up(shape: &Shape, random: &mut Random) -> Self {
         let (fewest, most) = shape.regions;
         let regions: Vec<String> =

@@ -1,23 +1,23 @@
-//! What is wanted of the product in every case.
+//! The goals that HyperVerge must meet in every case.
 
 use super::case::Case;
 use super::label::{Due, Label};
 use super::summary::Scored;
 use serde::Serialize;
 
-/// A case in which the product missed a goal.
+/// A case in which HyperVerge missed a goal.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize)]
 pub struct Miss {
-    /// The case's number.
+    /// The index of the case.
     pub number: u64,
     pub kind: &'static str,
     pub what: &'static str,
-    /// Pages that made it one; 0 where they are missing.
+    /// Number of alerts involved, or 0 if the alert was missing.
     pub pages: u64,
 }
 
-/// What the product, first of `scores`, missed in a case. The delay is no goal of a
-/// single case but of all together.
+/// Returns the goals missed by HyperVerge, whose score is first in `scores`. The delay goal applies
+/// to the whole campaign, so it isn't checked here.
 pub(super) fn misses(number: u64, case: &Case, label: &Label, scores: &[Scored]) -> Vec<Miss> {
     let Some(Scored { score, .. }) = scores.first() else { return Vec::new() };
     let due = label.due == Due::Page;

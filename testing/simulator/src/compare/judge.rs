@@ -1,14 +1,13 @@
-//! Pages against the truth.
+//! Scores alerts against the ground truth.
 //!
-//! A page is worth something only while a target fails, or did a moment ago, and a
-//! fault counts as found only if the first such page came in time. Both bounds are
-//! the same for every rule, and take away the wait for what belongs to the page, so
-//! that no rule is judged by how it groups:
+//! An alert is only correct while the target is failing or shortly afterwards, and a fault only
+//! counts as detected if the first correct alert arrives in time. Both bounds are the same for
+//! every rule. They exclude the group wait, so that no rule is penalised for how it groups alerts.
 //!
-//! | known after | is |
+//! | Alert raised after | Result |
 //! |---|---|
-//! | the fault's end and [`OVER_MS`] | wrong: nothing fails any more |
-//! | the fault's begin and [`LATEST_MS`], as the first | right, but the fault was not found |
+//! | The end of the fault plus [`STALE_AFTER_MS`] | Incorrect, because nothing is failing any more |
+//! | The start of the fault plus [`MAX_DETECTION_DELAY_MS`], for the first alert | Correct, but the fault counts as undetected |
 
 use super::label::{Due, Label};
 use crate::control::note::Note;
@@ -17,35 +16,38 @@ use crate::world::cast::MonitorIndex;
 use hyperverge_control_core::notification::NoticeKind;
 use hyperverge_control_core::subject::SubjectKind;
 
-/// So long after a fault's end a page about it is still about it, ms: as long as the
-/// longest interval, since before its next check no place can know that it is over.
+/// How long after a fault ends an alert about it is still correct. This equals the longest check
+/// interval, because a region can't observe the recovery until its next check.
 pub(super) const OVER_MS: i64 = 60_000;
-/// So long after a fault's begin it is still found, ms. The slowest rule that does
-/// what it is set to (three intervals of a minute and their timeouts) needs less;
-/// whoever learns of an outage later learns it from his customers.
+/// Maximum delay for a fault to count as detected.
+///
+/// The slowest rule needs less than this when it works as configured: three one-minute intervals
+/// plus their timeouts. After a longer delay, customers would report the outage first.
 pub(super) const LATEST_MS: i64 = 300_000;
 
-/// People were notified of something.
+/// A notification sent by a contender.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub(super) struct Page {
-    /// ms since the start.
+    /// When the notification was sent, in milliseconds since the start of the run.
     pub(super) at: i64,
-    /// It tells of something down that it began; else that it grew or ended.
+    /// Whether the notification announces a new outage, rather than an escalation or a recovery.
     pub(super) opens: bool,
-    /// It tells of the beginning of what is degraded, without data or unconfirmed.
+    /// Whether the notification announces that a monitor is degraded, has no data or has an
+    /// unconfirmed failure.
     pub(super) warns: bool,
     pub(super) monitors: Vec<MonitorIndex>,
-    /// How much of the time was waiting for what belongs to it, ms.
+    /// How long the notification was delayed so that related incidents could be grouped with it.
     pub(super) waited: i64,
 }
 
-/// The product's notifications about monitors.
+/// Returns HyperVerge's notifications about monitors.
 pub(super) fn of_product(world: &World) -> Vec<Page> {
     let incidents = &world.control.db.incidents;
     let notified = world.lines.iter().filter_map(|line| match &line.note {
         Note::Notified(sent) => Some((line.at, sent)),
         _ => None,
     });
+
     let pages = notified.map(|(at, sent)| {
         let subjects = sent.members.iter().filter_map(|id| incidents.get(id));
         let of_monitor = |(kind, index)| (kind == SubjectKind::Monitor).then_some(index);
@@ -61,7 +63,7 @@ pub(super) fn of_product(world: &World) -> Vec<Page> {
     pages.filter(|page| !page.monitors.is_empty()).collect()
 }
 
-/// The notifications of a rule that watched.
+/// Returns the notifications of the alternative rule with the given index.
 pub(super) fn of_rule(world: &World, rule: usize) -> Vec<Page> {
     let lines = world.rule_lines.iter().filter(|line| line.rule == rule);
     let page = |line: &crate::world::RuleLine| Page {
@@ -74,39 +76,40 @@ pub(super) fn of_rule(world: &World, rule: usize) -> Vec<Page> {
     lines.map(page).collect()
 }
 
-/// What a contender's pages were worth in one case.
+/// A contender's score for one case.
 #[derive(Debug, Clone, Copy, Default, PartialEq, Eq)]
 pub struct Score {
-    /// Opening pages that name a monitor the fault truly breaks, while it does.
+    /// Number of outage alerts that include an affected monitor and were sent during the fault.
     pub right: u64,
-    /// Opening pages that name none, that the fault does not call for, or that come
-    /// when it is long over.
+    /// Number of outage alerts that include no affected monitor, weren't warranted by the fault, or
+    /// were sent long after it ended.
     pub wrong: u64,
-    /// Notices of every sort.
+    /// Total number of notifications of all kinds.
     pub notices: u64,
-    /// Those of them that warn of what is not down by its quorum.
+    /// Number of notifications that warn about a monitor that isn't down in a quorum of regions.
     pub warnings: u64,
-    /// From the fault's begin to the first right page, without its wait, ms; `None`
-    /// where there is none, or it came too late to be called finding it.
+    /// Time from the start of the fault to the first correct alert, in milliseconds, excluding the
+    /// group wait. `None` if that alert was missing or too late.
     pub delay: Option<i64>,
-    /// How long that page waited, ms.
+    /// The group wait of the first correct alert.
     pub waited: i64,
 }
 
 impl Score {
-    /// Whether the fault was found in time.
+    /// Returns `true` if the fault was detected in time.
     pub fn found(&self) -> bool {
         self.delay.is_some()
     }
 
-    /// Whether people heard of it only when that was too late.
+    /// Returns `true` if there was a correct alert, but it came too late.
     pub fn late(&self) -> bool {
         self.right > 0 && self.delay.is_none()
     }
 }
 
 impl Page {
-    /// When what it tells was known, ms since the start.
+    /// Returns when the problem was detected, before the group wait, in milliseconds since the
+    /// start of the run.
     fn known_at(&self) -> i64 {
         self.at - self.waited
     }
@@ -117,7 +120,7 @@ impl Page {
     }
 }
 
-/// Judges the pages of one case.
+/// Scores a contender's alerts against the case's label.
 pub(super) fn score(pages: &[Page], label: &Label) -> Score {
     let mut score = Score::default();
     for page in pages {
@@ -130,6 +133,7 @@ pub(super) fn score(pages: &[Page], label: &Label) -> Score {
             score.wrong += 1;
             continue;
         }
+
         score.right += 1;
         let delay = (page.known_at() - label.from).max(0);
         if score.right == 1 && delay <= LATEST_MS {

@@ -1,16 +1,16 @@
-//! What may break, one kind after the other, with the details drawn from a seed.
+//! The kinds of fault in the comparison, whose parameters are drawn from a seed.
 //!
-//! A kind says only what is scripted. Whether somebody has to be paged for it is
-//! worked out from the script in `label.rs`. Agents' faults are in `agents.rs`.
+//! A kind only defines the fault script. `label.rs` derives from that script whether an alert is
+//! required. Agent faults are generated in `agents.rs`.
 //!
-//! To add a kind: a variant, its place in [`Kind::ALL`], its name, and what it scripts;
-//! the shape of its fleets, if that is not everybody's.
+//! To add a kind, add a variant, list it in [`Kind::ALL`], and give it a name and a script. Also
+//! specify a fleet shape if the default doesn't fit.
 
 use super::fleet::{Fleet, PROVIDER_NETWORK, Shape};
 use crate::random::Random;
 use serde_json::{Map, Value, json};
 
-/// A kind of fault.
+/// A category of generated fault.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
 pub enum Kind {
     GlobalAtOnce,
@@ -32,7 +32,7 @@ pub enum Kind {
 }
 
 impl Kind {
-    /// Every kind; faults take turns.
+    /// All fault kinds, in the order that cases cycle through them.
     pub const ALL: [Self; 16] = [
         Self::GlobalAtOnce,
         Self::GlobalHanging,
@@ -52,7 +52,7 @@ impl Kind {
         Self::Blip,
     ];
 
-    /// Its name in tables.
+    /// Returns the name shown in result tables.
     pub fn name(self) -> &'static str {
         match self {
             Self::GlobalAtOnce => "global, fails at once",
@@ -74,18 +74,18 @@ impl Kind {
         }
     }
 
-    /// Whether it is an agent's own fault, or its host's or network's.
+    /// Returns `true` if the fault is in an agent, its host or its network.
     pub fn is_agents(self) -> bool {
         matches!(self, Self::SingleAgent | Self::AgentDns | Self::AgentEgress)
             || self.is_quorum_of_agents()
     }
 
-    /// Whether so many agents are at fault that they make a quorum.
+    /// Returns `true` if the faulty agents are enough to form a quorum.
     pub fn is_quorum_of_agents(self) -> bool {
         matches!(self, Self::TwoAgents | Self::FewVotes | Self::LoneRegion)
     }
 
-    /// What the fleet must be like that has it.
+    /// Returns the fleet shape that this kind of fault requires.
     pub(super) fn shape(self, random: &mut Random) -> Shape {
         match self {
             Self::TwoAgents => Shape { regions: (3, 3), quorum: json!("majority"), blinded: 2 },
@@ -99,7 +99,7 @@ impl Kind {
     }
 }
 
-/// What a fault of `kind` does to `fleet` from `at` ms on.
+/// Generates the scenario entries for a fault of `kind` in `fleet`, starting at `start_ms`.
 pub(super) fn script(kind: Kind, fleet: &Fleet, at: i64, random: &mut Random) -> Vec<Value> {
     let draw = Draw { fleet, at, random };
     match kind {
@@ -123,16 +123,16 @@ pub(super) fn script(kind: Kind, fleet: &Fleet, at: i64, random: &mut Random) ->
 
 const AT_ONCE: [&str; 4] = ["refuse", "reset", "status", "name"];
 
-/// What a fault is drawn from.
+/// Generates random faults for a fleet.
 pub(super) struct Draw<'a> {
     pub(super) fleet: &'a Fleet,
-    /// When it begins, ms.
+    /// When the fault starts, relative to the start of the run.
     pub(super) at: i64,
     pub(super) random: &'a mut Random,
 }
 
 impl Draw<'_> {
-    /// One that lasts so long, ms.
+    /// Builds a fault entry with the given duration and extra fields.
     pub(super) fn fault(&self, kind: &str, lasts: i64, more: Value) -> Value {
         let mut fault = Map::new();
         fault.insert("kind".to_owned(), kind.into());
@@ -148,7 +148,8 @@ impl Draw<'_> {
         self.random.one(of).copied().unwrap_or("refuse")
     }
 
-    /// As short as some seconds, as long as ten minutes, each order alike.
+    /// Picks a duration between five seconds and ten minutes, with short, medium and long faults
+    /// equally likely.
     pub(super) fn lasts(&mut self) -> i64 {
         let (least, most) = [(5_000, 60_000), (60_000, 240_000), (240_000, 600_000)]
             [usize::try_from(self.random.between(0, 2)).unwrap_or(0)];
@@ -188,7 +189,7 @@ impl Draw<'_> {
         vec![self.fault("hang", lasts, json!({ "monitors": monitors }))]
     }
 
-    /// From one region to all but one.
+    /// Breaks a target in at least one region, but not in all of them.
     fn regional(mut self) -> Vec<Value> {
         let kind = self.one(&["refuse", "reset", "status", "hang"]);
         let many = self.random.between(1, self.fleet.count() - 1);
@@ -196,13 +197,13 @@ impl Draw<'_> {
         vec![self.fault(kind, lasts, json!({ "monitors": monitors, "regions": regions }))]
     }
 
-    /// The network that several targets share.
+    /// Breaks the provider network that several targets share.
     fn provider(mut self) -> Vec<Value> {
         let (kind, lasts) = (self.one(&["refuse", "hang", "reset"]), self.lasts());
         vec![self.fault(kind, lasts, json!({ "networks": [PROVIDER_NETWORK] }))]
     }
 
-    /// Slow enough to warn, slow enough to fail, or slower than the timeout.
+    /// Slows a target enough to degrade its checks, fail them or exceed their timeout.
     fn slow(mut self) -> Vec<Value> {
         let (least, most) = [(1_200, 2_400), (1_200, 2_400), (3_500, 4_500), (12_000, 20_000)]
             [usize::try_from(self.random.between(0, 3)).unwrap_or(0)];
@@ -224,7 +225,7 @@ impl Draw<'_> {
         vec![self.fault("certificate", lasts, json!({ "monitors": monitors }))]
     }
 
-    /// A share of the requests fails.
+    /// Makes a percentage of a target's requests fail.
     fn partial(mut self) -> Vec<Value> {
         let (least, most) =
             [(1, 5), (10, 60), (75, 95)][usize::try_from(self.random.between(0, 2)).unwrap_or(0)];
@@ -234,8 +235,8 @@ impl Draw<'_> {
         vec![self.fault(kind, lasts, json!({ "monitors": monitors, "share": share }))]
     }
 
-    /// The control plane stands still, restarts, loses its database or its links; in
-    /// every fourth case a target goes down meanwhile.
+    /// Pauses or restarts the control plane, or cuts off its database or agent links. In a quarter
+    /// of cases, a target also goes down during the fault.
     fn ours(mut self) -> Vec<Value> {
         let kind = self.one(&["control_crash", "control_pause", "database", "partition"]);
         let lasts = self.random.between(3_000, 240_000);
@@ -248,7 +249,7 @@ impl Draw<'_> {
         faults
     }
 
-    /// A moment everywhere, or some seconds in one region.
+    /// Breaks targets very briefly in all regions, or for up to 40 seconds in one region.
     fn blip(mut self) -> Vec<Value> {
         let (kind, monitors) = (self.one(&AT_ONCE), self.monitors(3));
         if self.random.chance(0.5) {

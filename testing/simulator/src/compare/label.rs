@@ -1,32 +1,32 @@
-//! What is true of a scripted fault: what it breaks, from when to when, and whether
-//! somebody has to be paged. Nothing here asks any rule.
+//! Derives the ground truth for a scripted fault: which monitors it breaks, when, and whether an
+//! alert is required. The label is independent of every alerting rule.
 //!
-//! | a fault | is |
+//! | Fault | Alert |
 //! |---|---|
-//! | breaks no target in as many regions as the monitor's quorum, or only so that it warns | not to be paged |
-//! | breaks that many for at most [`BLIP_MS`], or at most [`RARE`] of the requests | not to be paged |
-//! | breaks that many for longer than the interval, and as many checks longer as must fail in a row | to be paged |
-//! | lies between | neither: a page is no mistake and no page is none |
+//! | Breaks no target in a quorum of regions, or only degrades it | Forbidden |
+//! | Reaches the quorum for at most [`MAX_BLIP_MS`], or fails at most [`MAX_BACKGROUND_FAILURE_RATE`] of requests | Forbidden |
+//! | Reaches the quorum for longer than the interval plus the required consecutive checks | Required |
+//! | Anything in between | Optional |
 
 use crate::scenario::{FaultKind, Side, ms};
 use crate::world::World;
 use crate::world::cast::{CastMonitor, MonitorIndex};
 use crate::world::truth::{Extent, Failure};
 
-/// Who notices so short an outage took it for a lost packet, ms.
+/// Longest outage that a user would mistake for packet loss.
 const BLIP_MS: i64 = 3_000;
-/// The share of failing requests that is everyday.
+/// Highest failure rate that counts as normal background noise.
 const RARE: f64 = 0.05;
-/// From this share on nearly every user is affected.
+/// Failure rate at which nearly every user is affected.
 const MOST: f64 = 0.75;
-/// How many intervals a partial outage must last to be due.
+/// Number of intervals that a partial outage must exceed before an alert is required.
 const PARTIAL_INTERVALS: i64 = 5;
-/// From one check's end to the next when failures are counted at once, ms.
+/// Gap between consecutive checks when a failure is confirmed immediately.
 const BETWEEN_MS: i64 = 1_000;
-/// What a page may take beside the interval and the checks, ms.
+/// Time allowed for an alert on top of the interval and the checks themselves.
 const ALLOWED_MS: i64 = 2_000;
 
-/// Whether a page must come.
+/// Whether a fault should cause an alert.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
 pub enum Due {
     Page,
@@ -34,39 +34,39 @@ pub enum Due {
     Either,
 }
 
-/// See the module's head.
+/// The ground truth for a case, against which alerts are scored.
 #[derive(Debug, Clone)]
 pub struct Label {
     pub due: Due,
-    /// Monitors that truly fail in as many regions as make their quorum.
+    /// Monitors whose targets actually fail in a quorum of regions.
     pub failing: Vec<MonitorIndex>,
-    /// When the fault began, ms since the start.
+    /// When the fault starts, in milliseconds since the start of the run.
     pub from: i64,
-    /// ms since the start.
+    /// When the fault ends, in milliseconds since the start of the run.
     pub until: i64,
-    /// How soon a page is wanted, where nothing else is broken and every check is hit.
+    /// The target alert delay. Only set if this is the only fault and it affects every check.
     pub wanted: Option<Wanted>,
-    /// A check of it takes no time to fail.
+    /// Whether checks fail immediately, rather than after a timeout or a slow response.
     pub at_once: bool,
 }
 
-/// How soon a page is wanted: a region's share of the interval, two seconds, and
-/// the checks where they take time to fail; ms.
+/// The target delay for an alert, in milliseconds: one region's share of the interval, plus two
+/// seconds, plus the time that the checks take to fail.
 ///
-/// The regions take turns over the interval. Those that see the target well can tell
-/// nobody, so what is wanted counts the turns of those that truly fail: interval/3
-/// where three of five do. That is later than interval/5, which no rule could keep
-/// to: most of the fifths pass without anybody having seen a failure. It still takes
-/// the turns as if they lay evenly, though those of the well regions leave gaps.
+/// Regions are staggered across the interval, but only failing regions can detect the fault. If
+/// three of five regions fail, the target therefore uses a third of the interval. No rule could
+/// achieve a fifth, because most fifths pass before any failure has been observed. The target still
+/// assumes that the failing regions are evenly spaced, although healthy regions leave gaps.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub struct Wanted {
-    /// The regions that truly fail take turns.
+    /// The target when the interval is divided among the failing regions.
     pub of_failing: i64,
-    /// All of the monitor's do, as if each could see it.
+    /// The target when the interval is divided among all of the monitor's regions, as if each could
+    /// see the fault.
     pub all: i64,
 }
 
-/// The label of the world's faults.
+/// Computes the label for the faults in `world`.
 pub(super) fn of(world: &World) -> Label {
     let extents = &world.truth.extents;
     let from = extents.iter().map(|extent| extent.from).min().unwrap_or(0);
@@ -76,6 +76,7 @@ pub(super) fn of(world: &World) -> Label {
     let Some(extent) = extents.iter().find(|extent| extent.kind.side() == Side::Target) else {
         return nobody;
     };
+
     let reaches = |monitor: &MonitorIndex| {
         let watched = &world.cast.monitors[*monitor];
         extent.failure == Failure::Down && failing_regions(extent, watched) >= watched.needed
@@ -83,16 +84,18 @@ pub(super) fn of(world: &World) -> Label {
     let failing: Vec<MonitorIndex> = extent.monitors.iter().copied().filter(reaches).collect();
     let dues = failing.iter().map(|monitor| due(world, extent, &world.cast.monitors[*monitor]));
     let Some(due) = dues.min() else { return Label { from: extent.from, ..nobody } };
+
     let alone = extents.len() == 1 && extent.share >= 1.0;
     let wanted = failing.iter().map(|it| wanted(world, extent, &world.cast.monitors[*it]));
-    // A page about one of several is a page about all, so the soonest is wanted.
+    // An alert for any affected monitor covers them all, so use the shortest target delay.
     let soonest = wanted.reduce(|one, other| Wanted {
         of_failing: one.of_failing.min(other.of_failing),
         all: one.all.min(other.all),
     });
+
     Label {
         due,
-        wanted: soonest.filter(|_| alone),
+        wanted: if alone { soonest } else { None },
         at_once: failing.iter().all(|it| takes(world, extent, &world.cast.monitors[*it]) == 0),
         failing,
         from: extent.from,
@@ -100,7 +103,7 @@ pub(super) fn of(world: &World) -> Label {
     }
 }
 
-/// In how many of the monitor's regions it truly fails.
+/// Returns the number of the monitor's regions that the fault affects.
 fn failing_regions(extent: &Extent, watched: &CastMonitor) -> usize {
     watched.seats.iter().filter(|region| extent.regions.contains(region)).count()
 }
@@ -118,7 +121,7 @@ fn checks(watched: &CastMonitor) -> i64 {
     i64::from(watched.thresholds.fail_after)
 }
 
-/// How long a check takes to fail, ms.
+/// Returns how long a check takes to fail during the fault.
 fn takes(world: &World, extent: &Extent, watched: &CastMonitor) -> i64 {
     let latency = world.scenario.faults[extent.fault].latency.map_or(0, ms);
     match extent.kind {
@@ -133,6 +136,7 @@ fn due(world: &World, extent: &Extent, watched: &CastMonitor) -> Due {
     let whole = extent.until - extent.from;
     let lasts = fault.down.map_or(whole, |down| ms(down).min(whole));
     let checks = checks(watched) * (takes(world, extent, watched) + BETWEEN_MS);
+
     if lasts <= BLIP_MS || extent.share <= RARE {
         Due::NoPage
     } else if extent.share < 1.0 {

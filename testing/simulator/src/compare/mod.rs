@@ -1,11 +1,11 @@
-//! The labelled campaign: the product's rule beside those of other systems.
+//! Compares HyperVerge's alerting with other systems' rules on labelled faults.
 //!
-//! Each case is one scripted fault in a fleet that a seed makes up ([`case`],
-//! `fleet`, [`kind`]). Its label ([`label`]) says from the script whether somebody
-//! must be paged. The product and every other rule live through it with the same
-//! probe budget (`contenders`), and their pages are judged by the label ([`judge`]).
-//! Faults beyond [`CAMPAIGN`] are of the next seed, so that what is chance shows.
-//! `testing/simulator/RULES.md` holds the table and explains its columns.
+//! Each [`case`] injects one [`kind`] of fault into a `fleet` generated from a seed. Its [`label`],
+//! derived from the script alone, states whether an alert is required. All `contenders` run the
+//! case with the same probe budget, and [`scoring`] compares their alerts with the label. The seed
+//! advances every [`CAMPAIGN_SIZE`] faults, so that random variation is visible.
+//!
+//! `testing/simulator/RULES.md` contains the results table and explains its columns.
 
 pub mod case;
 pub mod judge;
@@ -37,37 +37,38 @@ use summary::{Scored, Standing};
 pub use goals::Miss;
 pub use table::table;
 
-/// So many faults make a campaign with a seed of its own; further ones are of the next.
-/// Each kind gets as many of them.
+/// Number of faults generated from each seed, divided equally among the fault kinds.
 pub const CAMPAIGN: u64 = 640;
 
-/// What campaigns showed.
+/// The results of one or more comparison campaigns.
 #[derive(Debug, Clone, Serialize)]
 pub struct Comparison {
-    /// The first.
+    /// The seed of the first campaign.
     pub seed: u64,
-    /// Campaigns that were begun.
+    /// Number of campaigns started, including a final partial one.
     pub seeds: u64,
     pub faults: u64,
     #[serde(rename = "burst_probes")]
     pub confirmation_probes: u64,
-    /// Each with its own probes; the product first.
+    /// Results for each contender when it runs its own probes, with HyperVerge first.
     pub standings: Vec<Standing>,
-    /// The others shown the product's observations, confirmations included.
+    /// Results for the other contenders when given HyperVerge's observations, including
+    /// confirmation checks.
     pub shown: Vec<Standing>,
-    /// Where the product missed what is wanted of it.
+    /// The cases in which HyperVerge missed a goal.
     pub misses: Vec<Miss>,
 }
 
 impl Comparison {
-    /// Whether a fault that is due was not paged, or one of agents was that make no quorum.
+    /// Returns `true` if HyperVerge missed a required alert, or alerted on an agent fault that
+    /// affected less than a quorum.
     pub fn misses_a_goal(&self) -> bool {
         let own = self.standings.first();
         own.is_some_and(|own| own.total.paged < own.total.due || own.agents_pages > 0)
     }
 }
 
-/// One case, judged.
+/// One case and every contender's score for it.
 #[derive(Debug)]
 struct Judged {
     case: Case,
@@ -77,19 +78,20 @@ struct Judged {
     shown: Vec<Scored>,
 }
 
-/// Who lives through the cases.
+/// Selects which contenders run the cases.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub enum Field {
     Everybody,
-    /// The product alone, which is quicker.
+    /// Only HyperVerge, which is faster than running all contenders.
     Product,
 }
 
-/// Runs `faults` cases of the campaign `seed`, and of those after it, on every core.
+/// Runs `faults` cases in parallel, starting with the campaign for `seed`.
 pub fn run(seed: u64, faults: u64, field: Field) -> Result<Comparison, Unreadable> {
     let next = AtomicU64::new(0);
     let all = Mutex::new(Vec::new());
     let cores = std::thread::available_parallelism().map_or(1, usize::from);
+
     std::thread::scope(|scope| {
         for _ in 0..cores {
             scope.spawn(|| {
@@ -108,6 +110,7 @@ pub fn run(seed: u64, faults: u64, field: Field) -> Result<Comparison, Unreadabl
             });
         }
     });
+
     let mut all = match all.into_inner() {
         Ok(all) => all,
         Err(poisoned) => poisoned.into_inner(),
@@ -123,6 +126,7 @@ fn judge_case(case: Case, field: Field) -> Result<Judged, Unreadable> {
     let counts = world.counts;
     let slots = counts.checks.saturating_sub(counts.confirmation_checks);
     let share = summary::share(slots, counts.checks).unwrap_or(1.0);
+
     let judge = |it: Conduct| Scored {
         name: it.name,
         saw: it.saw,
@@ -156,6 +160,7 @@ fn summarise(seed: u64, all: &[Judged]) -> Comparison {
 fn standings(all: &[Judged], of: impl Fn(&Judged) -> &Vec<Scored>) -> Vec<Standing> {
     let first = all.first().map(|judged| of(judged).iter().map(Standing::new));
     let mut standings: Vec<Standing> = first.into_iter().flatten().collect();
+
     let whole = all.len() as u64 / CAMPAIGN;
     for (judged, number) in all.iter().zip(0..) {
         let campaign = Some(number / CAMPAIGN).filter(|campaign| *campaign < whole);

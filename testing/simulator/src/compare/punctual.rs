@@ -1,21 +1,22 @@
-//! How delays lie to what is wanted, apart for faults that fail at once and for
-//! those whose checks take time to fail.
+//! Compares alert delays with their targets, separately for faults where checks fail immediately
+//! and faults where they fail slowly.
 
 use super::judge::Score;
 use super::label::Label;
 use super::summary::quantile;
 use serde::Serialize;
 
-/// How punctual some pages were.
+/// Statistics on alert delays relative to their targets.
 #[derive(Debug, Clone, Default, Serialize)]
 pub struct Punctual {
-    /// Pages for which it can be said what is wanted.
+    /// Number of alerts that have a target delay.
     pub pages: usize,
-    /// Of them, those within what is wanted.
+    /// Number of alerts that met their target.
     pub within: usize,
-    /// The same if every region could have seen the fault.
+    /// Number of alerts that met the stricter target, which assumes that every region could see the
+    /// fault.
     pub within_all: usize,
-    /// Delay less what is wanted, ms.
+    /// Median of the actual delay minus the target delay.
     pub median_ms: Option<i64>,
     pub p95_ms: Option<i64>,
     #[serde(skip)]
@@ -38,19 +39,20 @@ impl Punctual {
     }
 }
 
-/// Both sorts.
+/// Delay statistics, split by how quickly checks fail.
 #[derive(Debug, Clone, Default, Serialize)]
 pub struct Punctuality {
-    /// A check takes no time to fail.
+    /// Faults in which checks fail immediately.
     pub at_once: Punctual,
-    /// A check fails after its timeout, or after a slow answer.
+    /// Faults in which checks fail after a timeout or a slow response.
     pub hanging: Punctual,
 }
 
 impl Punctuality {
     pub(super) fn add(&mut self, label: &Label, score: &Score) {
         let Some(delay) = score.delay else { return };
-        if label.at_once { &mut self.at_once } else { &mut self.hanging }.add(delay, label);
+        let stats = if label.at_once { &mut self.at_once } else { &mut self.hanging };
+        stats.add(delay, label);
     }
 
     pub(super) fn finish(&mut self) {

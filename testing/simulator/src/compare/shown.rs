@@ -1,8 +1,8 @@
-//! The other rules shown the product's own observations, and what each made use of.
+//! Feeds HyperVerge's check results to the other alerting rules, and counts the results each rule
+//! uses.
 //!
-//! A rule that looks from one place makes use of that place's observations alone,
-//! and none makes use of what comes late. So the probes are counted that reached the
-//! rule's judgement, not those that were made.
+//! A single-location rule only uses that location's results, and no rule uses late results. Each
+//! rule is therefore charged for the checks it evaluated, rather than for all checks that ran.
 
 use super::contenders::Conduct;
 use super::judge::of_rule;
@@ -13,7 +13,7 @@ use crate::world::World;
 use std::cell::Cell;
 use std::rc::Rc;
 
-/// A rule that watches the product's world.
+/// Wraps a rule to count the check results that it uses.
 #[derive(Debug)]
 struct Shown {
     rule: Box<dyn Rule>,
@@ -43,12 +43,13 @@ impl Rule for Shown {
     }
 }
 
-/// The rules that watch a world, with what each makes use of.
+/// The rules attached to a simulation, each as a description of its input and a count of the
+/// results it used.
 #[derive(Debug)]
 pub(super) struct Watchers(Vec<(&'static str, Rc<Cell<u64>>)>);
 
 impl Watchers {
-    /// Lets every other rule watch `world`.
+    /// Attaches all competing rules to `world`.
     pub(super) fn of(world: &mut World) -> Self {
         let mut watchers = Vec::new();
         for (rule, sight, saw) in everybody() {
@@ -59,7 +60,7 @@ impl Watchers {
         Self(watchers)
     }
 
-    /// What they did in `world`, whose run is over.
+    /// Returns each rule's alerts and check count. Call this after the simulation has finished.
     pub(super) fn conducts(&self, world: &World) -> Vec<Conduct> {
         let mut conducts = Vec::new();
         for ((index, rule), (saw, used)) in world.rules().iter().enumerate().zip(&self.0) {

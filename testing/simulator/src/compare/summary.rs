@@ -1,4 +1,4 @@
-//! What many cases showed together.
+//! Aggregates the scores of many comparison cases.
 
 use super::judge::Score;
 use super::kind::Kind;
@@ -7,61 +7,64 @@ use super::punctual::Punctuality;
 use serde::Serialize;
 use std::collections::BTreeMap;
 
-/// One contender over all cases.
+/// The results of one alerting rule across all cases.
 #[derive(Debug, Clone, Serialize)]
 pub struct Standing {
     pub name: String,
-    /// What it was shown of another's observations; `None` where it made its own.
+    /// Describes which of HyperVerge's results the rule was given, or `None` if it ran its own
+    /// checks.
     pub saw: Option<&'static str>,
-    /// Requests that were made for it, or whose outcome it used.
+    /// Number of checks that the rule ran or whose results it used.
     pub probes: u64,
-    /// Of all faults but those of agents that make a quorum by themselves.
+    /// Totals over all faults, except those in which faulty agents form a quorum on their own.
     pub total: Tally,
-    /// The same for each campaign that has all its faults.
+    /// A breakdown of `total` by campaign. Incomplete campaigns are omitted.
     pub campaigns: Vec<Tally>,
     pub kinds: BTreeMap<&'static str, Tally>,
-    /// Wrong pages where the fault was an agent's.
+    /// Number of false alerts caused by agent faults.
     pub agents_pages: u64,
-    /// Wrong pages where agents at fault made a quorum, which no count of votes tells from an outage.
+    /// Number of false alerts caused by a quorum of faulty agents, which voting can't distinguish
+    /// from an outage.
     pub quorum_pages: u64,
-    /// Wrong pages where the fault was our own.
+    /// Number of false alerts caused by control plane faults.
     pub our_pages: u64,
 }
 
-/// What one contender was worth in one case.
+/// The score of one alerting rule in one case.
 #[derive(Debug, Clone)]
 pub(super) struct Scored {
     pub(super) name: String,
     pub(super) saw: Option<&'static str>,
     pub(super) score: Score,
-    /// As [`Standing::probes`].
+    /// Number of checks that the rule ran or whose results it used.
     pub(super) probes: u64,
 }
 
-/// Counts over some cases.
+/// Alert statistics for a set of cases.
 #[derive(Debug, Clone, Default, Serialize)]
 pub struct Tally {
-    /// Faults for which a page is due, those for which one came in time, and those
-    /// for which the first came too late.
+    /// Number of faults that require an alert.
     pub due: u64,
+    /// Number of required alerts that arrived in time.
     pub paged: u64,
+    /// Number of faults that require an alert, but whose first alert arrived too late.
     pub late: u64,
-    /// Faults for which no page may come.
+    /// Number of faults that must not trigger an alert.
     pub not_due: u64,
-    /// Faults of every sort with a wrong page.
+    /// Number of faults of any kind that triggered a false alert.
     pub wronged: u64,
-    /// Wrong pages.
     pub wrong: u64,
-    /// Faults between, and those for which a page came.
+    /// Number of faults for which an alert is optional.
     pub between: u64,
     pub between_paged: u64,
-    /// Right pages about faults that were due and paged.
+    /// Number of correct alerts for the faults counted in `detected`.
     pub right: u64,
-    /// Notices of every sort, about all faults.
+    /// Total number of notifications of any kind, across all faults.
     pub notices: u64,
-    /// Those of them that warn of what is not down by its quorum.
+    /// Number of notifications that are warnings about monitors not confirmed down by a quorum.
     pub warnings: u64,
-    /// From begin to page without the wait, ms, in order.
+    /// Sorted delays from the start of a fault to its alert, in milliseconds, excluding the group
+    /// wait.
     #[serde(skip)]
     pub delays: Vec<i64>,
     #[serde(skip)]
@@ -87,7 +90,8 @@ impl Standing {
         }
     }
 
-    /// `campaign`: which one it belongs to, from 0, if that has all its faults.
+    /// Adds a case's score. `campaign` is the zero-based index of the case's campaign, or `None` if
+    /// that campaign is incomplete.
     pub(super) fn add(
         &mut self,
         kind: Kind,
@@ -102,12 +106,14 @@ impl Standing {
             self.quorum_pages += score.wrong;
             return;
         }
+
         self.total.add(label, score);
         if let Some(campaign) = campaign {
             let many = self.campaigns.len().max(campaign + 1);
             self.campaigns.resize(many, Tally::default());
             self.campaigns[campaign].add(label, score);
         }
+
         if kind.is_agents() {
             self.agents_pages += score.wrong;
         }
@@ -139,6 +145,7 @@ impl Tally {
                 self.between_paged += came;
             }
         }
+
         self.wronged += u64::from(score.wrong > 0);
         self.wrong += score.wrong;
         self.notices += score.notices;
@@ -162,23 +169,24 @@ impl Tally {
         self.wait_median_ms = quantile(&self.waits, 50);
     }
 
-    /// Of the faults with a page, the share in which one was due; `None` without any.
+    /// Returns the fraction of alerted faults that required an alert, or `None` if there were no
+    /// alerts.
     pub fn precision(&self) -> Option<f64> {
         share(self.paged, self.paged + self.wronged)
     }
 
-    /// Of the faults with a page due, the share for which one came in time.
+    /// Returns the fraction of required alerts that arrived in time.
     pub fn recall(&self) -> Option<f64> {
         share(self.paged, self.due)
     }
 
-    /// Right pages for each fault that was paged.
+    /// Returns the mean number of correct alerts per detected fault.
     pub fn pages_per_fault(&self) -> Option<f64> {
         share(self.right, self.paged)
     }
 }
 
-/// The smallest that at least `percent` of `sorted` do not exceed.
+/// Returns the given percentile of `sorted`, using the nearest-rank method.
 pub(super) fn quantile(sorted: &[i64], percent: usize) -> Option<i64> {
     let rank = (sorted.len() * percent).div_ceil(100).max(1);
     sorted.get(rank - 1).copied()

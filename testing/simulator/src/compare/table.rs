@@ -1,11 +1,11 @@
-//! Campaigns as Markdown, as `testing/simulator/RULES.md` holds it.
+//! Renders comparison results as Markdown for `testing/simulator/RULES.md`.
 
 use super::kind::Kind;
 use super::summary::{Standing, Tally, share};
 use super::{CAMPAIGN, Comparison, table_goals};
 use std::fmt::{Result, Write};
 
-/// The tables.
+/// Renders all result tables.
 pub fn table(comparison: &Comparison) -> String {
     let mut text = String::new();
     write(&mut text, comparison).unwrap_or_default();
@@ -16,12 +16,14 @@ fn write(text: &mut String, comparison: &Comparison) -> Result {
     let Some(own) = comparison.standings.first() else { return Ok(()) };
     head(text, comparison, own)?;
     main_table(text, own, &comparison.standings)?;
+
     writeln!(
         text,
         "\nThe other rules get HyperVerge's results, including confirmation checks. \
          *Checks* counts the results that each rule used.\n"
     )?;
     main_table(text, own, &comparison.shown)?;
+
     writeln!(
         text,
         "\nEach cell shows detected faults/due faults, then faults with a wrong alert/all faults.\n"
@@ -30,10 +32,12 @@ fn write(text: &mut String, comparison: &Comparison) -> Result {
         let all = tally.due + tally.not_due + tally.between;
         format!("{}/{} · {}/{all}", tally.paged, tally.due, tally.wronged)
     })?;
+
     writeln!(text, "\nEach cell shows the median delay, then the alerts per detected fault.\n")?;
     kinds(text, &comparison.standings, |tally| {
         format!("{} · {}", seconds(tally.delay_median_ms), number(tally.pages_per_fault()))
     })?;
+
     table_goals::write(text, own, &comparison.misses)
 }
 
@@ -63,7 +67,7 @@ fn head(text: &mut String, comparison: &Comparison, own: &Standing) -> Result {
     )
 }
 
-/// A column of the main table.
+/// A column of the main table: its title and a function that formats a cell.
 type Column = (&'static str, fn(&Standing, &Standing) -> String);
 
 const COLUMNS: [Column; 14] = [
@@ -89,6 +93,7 @@ fn main_table(text: &mut String, own: &Standing, standings: &[Standing]) -> Resu
     let titles = COLUMNS.map(|(title, _)| title).join(" | ");
     writeln!(text, "| rule |{} {titles} |", saw("results used"))?;
     writeln!(text, "|---|{}", "---|".repeat(COLUMNS.len() + usize::from(shown)))?;
+
     for standing in standings {
         let cells = COLUMNS.map(|(_, cell)| cell(standing, own)).join(" | ");
         writeln!(text, "| {} |{} {cells} |", standing.name, saw(standing.saw.unwrap_or("-")))?;
@@ -100,6 +105,7 @@ fn kinds(text: &mut String, standings: &[Standing], cell: impl Fn(&Tally) -> Str
     let names: Vec<&str> = standings.iter().map(|standing| standing.name.as_str()).collect();
     writeln!(text, "| kind | {} |", names.join(" | "))?;
     writeln!(text, "|---|{}", "---|".repeat(names.len()))?;
+
     let nothing = Tally::default();
     for kind in Kind::ALL {
         let cells = standings.iter().map(|it| cell(it.kinds.get(kind.name()).unwrap_or(&nothing)));
@@ -108,7 +114,7 @@ fn kinds(text: &mut String, standings: &[Standing], cell: impl Fn(&Tally) -> Str
     Ok(())
 }
 
-/// What all campaigns show, and between what those of one seed lie.
+/// Formats a metric's overall value, followed by its minimum and maximum across seeds.
 fn ranged<T: PartialOrd + Copy>(
     standing: &Standing,
     figure: impl Fn(&Tally) -> Option<T>,

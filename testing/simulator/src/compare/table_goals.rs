@@ -1,4 +1,4 @@
-//! What is wanted of the product, and what came of it, as Markdown.
+//! Renders HyperVerge's alerting goals and its measured results as Markdown.
 
 use super::goals::Miss;
 use super::kind::Kind;
@@ -8,7 +8,7 @@ use super::table::{percent, seconds};
 use std::collections::BTreeMap;
 use std::fmt::{Result, Write};
 
-/// So many faults are named of those that missed a goal alike.
+/// Maximum number of faults listed in each row of missed goals.
 const NAMED: usize = 5;
 
 pub(super) fn write(text: &mut String, own: &Standing, misses: &[Miss]) -> Result {
@@ -29,6 +29,7 @@ fn goals(text: &mut String, own: &Standing) -> Result {
     };
     let total = &own.total;
     let again = (total.right.saturating_sub(total.paged)).to_string();
+
     writeln!(text, "\nHyperVerge has these goals:\n")?;
     writeln!(text, "| goal | result |\n|---|---|")?;
     let came = |what: &Punctual| {
@@ -55,7 +56,7 @@ fn portion(part: usize, whole: usize) -> String {
     percent(share(part as u64, whole as u64))
 }
 
-/// How the delays lie to what is wanted.
+/// Writes a table comparing alert delays with their goals.
 fn delays(text: &mut String, own: &Standing) -> Result {
     writeln!(
         text,
@@ -68,6 +69,7 @@ fn delays(text: &mut String, own: &Standing) -> Result {
         "| checks fail | kind | alerts | median | p95 | within goal | within strict goal |"
     )?;
     writeln!(text, "|---|---|---|---|---|---|---|")?;
+
     let every = |sort: &'static str, of: fn(&Standing, Option<Kind>) -> Option<&Punctual>| {
         let kinds = Kind::ALL.into_iter().map(Some).chain([None]);
         kinds.filter_map(move |kind| Some((sort, kind, of(own, kind).filter(|it| it.pages > 0)?)))
@@ -77,6 +79,7 @@ fn delays(text: &mut String, own: &Standing) -> Result {
     });
     let hanging =
         every("slowly", |own, kind| punctuality(own, kind).map(|punctuality| &punctuality.hanging));
+
     for (sort, kind, punctual) in at_once.chain(hanging) {
         writeln!(
             text,
@@ -92,7 +95,7 @@ fn delays(text: &mut String, own: &Standing) -> Result {
     Ok(())
 }
 
-/// Of a kind, or of all.
+/// Returns the delay statistics for one fault kind, or for all faults if `kind` is `None`.
 fn punctuality(own: &Standing, kind: Option<Kind>) -> Option<&super::punctual::Punctuality> {
     let tally = match kind {
         Some(kind) => own.kinds.get(kind.name())?,
@@ -109,6 +112,7 @@ fn missed(text: &mut String, misses: &[Miss]) -> Result {
     if alike.is_empty() {
         return Ok(());
     }
+
     writeln!(
         text,
         "\nHyperVerge missed a goal for these faults. `--show N` prints the scenario of fault N.\n"

@@ -1,9 +1,9 @@
-//! What must hold in every campaign, over a small one.
+//! Runs a small campaign to test properties that every campaign must have.
 
 use super::*;
 use crate::compare::kind::Kind;
 
-/// Faults of the small campaign: each kind five times.
+/// Number of faults in the test campaign: five of each kind.
 const FAULTS: u64 = 80;
 
 #[test]
@@ -13,16 +13,19 @@ fn no_goal_is_missed_in_a_small_campaign() {
     let misses = &comparison.misses;
     assert!(own.total.due > FAULTS / 4, "{} due", own.total.due);
     assert!(own.total.not_due > FAULTS / 5, "{} not due", own.total.not_due);
+
     for kind in Kind::ALL.into_iter().filter(|kind| kind.is_agents()) {
         let tally = &own.kinds[kind.name()];
         assert_eq!((tally.due, tally.between), (0, 0), "an agent's fault hurts nobody");
-        // Whom no count of votes protects is named in the campaign's table.
+        // Voting can't detect a quorum of faulty agents, so those false alerts are only listed in
+        // the results table.
         let wronged = if kind.is_quorum_of_agents() { 0 } else { tally.wronged };
         assert_eq!(wronged, 0, "{misses:?}; `compare --show N` writes fault N's scenario");
     }
+
     assert_eq!(own.our_pages, 0, "{misses:?}");
     assert_eq!(own.total.paged, own.total.due, "{misses:?}");
-    // What comes back twice may be notified twice before it counts as flapping.
+    // A recurring fault may alert twice before it is recognised as flapping.
     for (kind, tally) in &own.kinds {
         let most = if repeats(kind) { 2 } else { 1 };
         assert!(tally.right <= most * tally.paged, "{kind}: {misses:?}");
@@ -47,7 +50,7 @@ fn faults_beyond_a_campaign_are_of_the_next_seed() {
     assert_ne!(text(7, CAMPAIGN + 3), text(7, 3));
 }
 
-/// Cases of `kind`, of several seeds.
+/// Generates a case of the given kind for each of several seeds.
 fn cases(kind: Kind) -> impl Iterator<Item = Case> {
     let number = Kind::ALL.iter().position(|other| *other == kind).unwrap() as u64;
     (1..=20).map(move |seed| Case::made_up(seed, number).unwrap())
@@ -99,6 +102,7 @@ fn rules_shown_our_observations_are_charged_for_what_they_used() {
     let (world, own, shown) = product(&case);
     let used = |name: &str| shown.iter().find(|it| it.name == name).unwrap().probes;
     let regions = world.cast.regions.len() as u64;
+
     assert_eq!(used("Uptime Kuma"), used("Gatus"));
     let one_place = used("Uptime Kuma") * regions;
     assert!(one_place > own.probes * 8 / 10, "{one_place} of {}", own.probes);
@@ -138,14 +142,17 @@ fn the_table_says_between_what_the_seeds_lie() {
         _ => judged(number, found(9_000)),
     };
     let cases: Vec<Judged> = (0..2 * CAMPAIGN + 1).map(case).collect();
+
     let text = table(&summarise(1, &cases[..1_280]));
     assert!(text.contains("Seeds 1 to 2, 640 faults each, 1280 in all"), "{text}");
     let row = "| ours | 1.00 | 100.0 % (100.0 to 100.0) | 99.9 % (99.8 to 100.0) | 4.0 s (4.0 to 9.0) | \
                9.0 s (4.0 to 9.0) | 0.0 s | 1.00 (1.00 to 1.00) | 1039 | 0 | 1 |";
     assert!(text.contains(row), "{text}");
     assert!(text.contains("| theirs | everything | 1.00 |"), "{text}");
+
     let begun = summarise(1, &cases);
     assert_eq!(begun.standings[0].campaigns.len(), 2, "one fault of the third shows no chance");
+
     let one = table(&summarise(1, &cases[..640]));
     assert!(one.contains("| ours | 1.00 | 100.0 % | 100.0 % | 4.0 s | 4.0 s |"), "{one}");
 }
@@ -216,6 +223,7 @@ fn labels_follow_from_the_script_alone() {
     assert_eq!(refused("for = \"5m\"\nshare = 0.05").due, NoPage);
     assert_eq!(refused("for = \"5m\"\nshare = 0.5").due, Either);
     assert_eq!(refused("for = \"5m\"\nshare = 0.8").due, Page);
+
     let of = |kind: &str, more: &str| {
         label_of(&format!("[[faults]]\nkind = \"{kind}\"\nat = \"60s\"\nfor = \"5m\"\n{more}"))
     };

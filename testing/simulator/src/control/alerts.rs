@@ -1,4 +1,5 @@
-//! Compares alerts and writes their messages, as in `control-plane/scheduler/src/correlator/alerts.rs`.
+//! Reconciles alerts and writes their messages. Mirrors
+//! `control-plane/scheduler/src/correlator/alerts.rs`.
 
 use super::apply::{alter, write};
 use super::database::{Database, IncidentId};
@@ -14,7 +15,8 @@ use hyperverge_control_core::paging::{
 use hyperverge_control_core::time::Timestamp;
 use std::collections::{BTreeMap, BTreeSet};
 
-/// `waits`: how long the incidents that are announced now were to wait, ms.
+/// Reconciles the alerts for `incidents`. `delays` maps each newly announced incident to its
+/// notification delay in milliseconds.
 pub(super) fn settle(
     db: &mut Database,
     (cast, recipients): (&Cast, &RecipientResolver),
@@ -25,9 +27,11 @@ pub(super) fn settle(
     if incidents.is_empty() {
         return;
     }
+
     let incidents = related(db, incidents);
     let snapshot = snapshot(db, cast, &incidents, now);
     let changes = compare(snapshot, recipients, "https://hyperverge.example.com", now);
+
     for row in changes.held {
         db.held.put((number_of(row.incident_id), number_of(row.key.channel_id) as usize), row);
     }
@@ -36,9 +40,11 @@ pub(super) fn settle(
     }
     changes.notes.iter().for_each(|note| write(db, note, now));
     changes.groups.into_iter().for_each(|group| db.groups.put(number_of(group.id), group));
+
     let answered: Vec<_> = incidents.iter().filter(|id| db.marks.contains(id)).collect();
     answered.into_iter().for_each(|id| db.marks.remove(id));
     changes.due.into_iter().for_each(|(id, at)| db.marks.put(number_of(id), at));
+
     let mut events: BTreeMap<_, Vec<AlertMessage>> = BTreeMap::new();
     for message in changes.messages {
         let notice = &message.notice;
@@ -53,7 +59,7 @@ pub(super) fn settle(
     );
 }
 
-/// The incidents with all others that share a group or an alert with them.
+/// Extends `ids` with all incidents that are linked to them by a group or an alert.
 fn related(db: &Database, mut found: BTreeSet<IncidentId>) -> BTreeSet<IncidentId> {
     let grouped = db
         .incidents
@@ -62,6 +68,7 @@ fn related(db: &Database, mut found: BTreeSet<IncidentId>) -> BTreeSet<IncidentI
     let held =
         db.held.iter().filter(|(_, row)| !row.is_ended).map(|((id, _), row)| (*id, row.key.lead));
     let links: Vec<_> = grouped.chain(held).map(|(id, lead)| [id, number_of(lead)]).collect();
+
     loop {
         let count = found.len();
         for link in &links {
@@ -91,6 +98,7 @@ fn snapshot(
         snapshot.held.extend(db.held.range((id, 0)..=(id, usize::MAX)).map(|(_, row)| *row));
         snapshot.waiting.extend(db.waiting(id).next().map(|_| id_of::<ids::IncidentId>(id)));
     }
+
     let is_loaded = |id| ids.contains(&number_of(id));
     let groups = db.groups.iter().filter(|(_, group)| is_loaded(group.lead_incident_id));
     snapshot.groups = groups.map(|(_, group)| (group.id, group.clone())).collect();
@@ -105,7 +113,7 @@ fn snapshot(
     snapshot
 }
 
-/// The messages of one event.
+/// Combines the messages for one incident event into a `SentNotice`.
 fn sent(
     db: &Database,
     messages: &[AlertMessage],
@@ -121,6 +129,7 @@ fn sent(
     let members: BTreeSet<IncidentId> = held.map(|((id, _), _)| *id).collect();
     let begins: BTreeSet<IncidentId> =
         messages.iter().flat_map(|it| &it.begins).map(|id| number_of(*id)).collect();
+
     Some(SentNotice {
         kind: notice.kind,
         incident,

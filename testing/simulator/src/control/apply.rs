@@ -1,4 +1,4 @@
-//! Writes what was decided about notifications, in the order of the product.
+//! Applies notification decisions to the database, in the same order as production.
 
 use super::database::{Database, IncidentId, IntentRow};
 use super::incidents::number_of;
@@ -9,7 +9,8 @@ use hyperverge_control_core::paging::{Membership, PagingChanges, Plan, StoredGro
 use hyperverge_control_core::time::Timestamp;
 use std::collections::BTreeMap;
 
-/// Writes everything. Returns how long each incident of [`Plan::sends`] was to wait, ms.
+/// Applies `changes` and returns the notification delay, in milliseconds, of each incident in
+/// [`Plan::sends`].
 pub(super) fn apply(
     db: &mut Database,
     changes: PagingChanges,
@@ -19,6 +20,7 @@ pub(super) fn apply(
     let sends =
         changes.plan.sends.iter().map(|send| (number_of(send.incident_id), send.event_number));
     let waits = sends.filter_map(|key| Some((key.0, db.intents.get(&key)?.waits))).collect();
+
     for incident in &changes.leaves {
         alter(db, number_of(*incident), |row| row.group = None);
     }
@@ -35,6 +37,7 @@ pub(super) fn apply(
             alter(db, number_of(*incident), |row| row.group = Some(number_of(*group)));
         }
     }
+
     for (incident, announcement) in &changes.announced {
         alter(db, number_of(*incident), |row| {
             row.announcement = Some(*announcement);
@@ -44,6 +47,7 @@ pub(super) fn apply(
     for (id, group) in changes.groups {
         db.groups.put(number_of(id), group);
     }
+
     for suppressed in changes.suppressed {
         let (incident, kind, reason) =
             (number_of(suppressed.incident_id), suppressed.kind, suppressed.why);
@@ -55,6 +59,7 @@ pub(super) fn apply(
         let (due_at, suppressed) = (postponed.due_at, Some(postponed.reason));
         db.intents.put(key, IntentRow { due_at, suppressed, ..intent });
     }
+
     for id in changes.plan.closes.iter().map(|id| number_of(*id)) {
         if let Some(group) = db.groups.get(&id).cloned() {
             db.groups.put(id, StoredGroup { resolved_at: Some(now), ..group });
@@ -64,6 +69,7 @@ pub(super) fn apply(
     for note in &changes.notes {
         write(db, note, now);
     }
+
     for settled in changes.settled {
         let key = (number_of(settled.incident_id), settled.event_number);
         let Some(intent) = db.intents.get(&key).cloned() else { continue };
@@ -87,7 +93,7 @@ pub(super) fn alter(
     }
 }
 
-/// Notes how incidents came into groups.
+/// Emits an event for each incident that joins a group.
 fn joined(
     db: &Database,
     plan: &Plan,
@@ -112,7 +118,7 @@ fn joined(
     }
 }
 
-/// Writes a line of an incident's timeline.
+/// Records a new entry in an incident's timeline.
 pub(super) fn write(db: &mut Database, note: &TimelineNote, now: Timestamp) {
     alter(db, number_of(note.incident_id), |row| {
         row.last_event += 1;

@@ -1,4 +1,4 @@
-//! Monitors that somebody edits, pauses or deletes, as `control-plane/api/src/v1/monitors/` does it.
+//! Edits, pauses and deletes monitors. Mirrors `control-plane/api/src/v1/monitors/`.
 
 use super::confirmations;
 use super::database::Database;
@@ -13,7 +13,7 @@ use hyperverge_control_core::subject::SubjectKind;
 use hyperverge_control_core::time::Timestamp;
 use hyperverge_protocol::monitor::MonitorSpec;
 
-/// Changes a monitor; without a specification it is deleted.
+/// Updates a monitor, or deletes it if no specification is given.
 pub(super) fn change(
     db: &mut Database,
     cast: &Cast,
@@ -29,9 +29,11 @@ pub(super) fn change(
         Some(_) => Changed::Edited,
     };
     notes.push(Note::Changed { monitor, how });
+
     let (number, spec) = (cast.monitors[monitor].revision + 1, after.unwrap_or(before).clone());
     let revision = Revision { number, spec, created_at: now, deleted: after.is_none() };
     db.revisions.put((monitor, number), revision);
+
     let ending = match after {
         None => Some(Ending::Deleted),
         Some(after) => Ending::of(before, after),
@@ -44,7 +46,8 @@ pub(super) fn change(
     }
 }
 
-/// Ends its votes and its incident, as `control-plane/services/src/evaluation/end.rs`.
+/// Clears a monitor's region votes and resolves its incidents. Mirrors
+/// `control-plane/services/src/evaluation/end.rs`.
 fn end(
     db: &mut Database,
     cast: &Cast,
@@ -80,9 +83,11 @@ fn end(
             });
         }
     }
+
     (0..cast.regions.len()).for_each(|region| db.region_states.remove(&(monitor, region)));
     db.recent.remove(&monitor);
     confirmations::end(db, monitor, now);
+
     let subject = (SubjectKind::Monitor, monitor);
     while let Some((incident, open)) = open_of(db, subject) {
         let Some(change) = end_incident(&spec.name, &spec.labels, &open, ending, now) else {

@@ -1,5 +1,5 @@
-//! Confirmations: who is asked, what is sent, what came back; as
-//! `control-plane/store/src/confirmations/` keeps them.
+//! Tracks confirmation rounds, the orders sent to agents and their results. Mirrors
+//! `control-plane/store/src/confirmations/`.
 
 use super::database::{ConfirmationRow, Database, OrderRow};
 use super::incidents::{id_of, number_of};
@@ -19,7 +19,8 @@ use hyperverge_protocol::wire::ResultBatch;
 use std::collections::BTreeMap;
 use uuid::Uuid;
 
-/// Asks all regions of the monitors that began to fail, as `control-plane/services/src/evaluation/confirm.rs`.
+/// Requests confirmation checks from all regions of newly failing monitors. Mirrors
+/// `control-plane/services/src/evaluation/confirm.rs`.
 pub(super) fn confirm(
     db: &mut Database,
     cast: &Cast,
@@ -34,6 +35,7 @@ pub(super) fn confirm(
     if monitors.is_empty() {
         return;
     }
+
     let budget = budget(db, cast, &monitors, now);
     let mut next = db.next_confirmation;
     let mut new_id = || {
@@ -43,6 +45,7 @@ pub(super) fn confirm(
     let pairs = began().map(|(monitor, changes)| (monitor, changes));
     let decided = decide(pairs, budget, &mut new_id, now);
     db.next_confirmation = next;
+
     let agent_of = |name: &String| cast.agents.iter().position(|agent| agent.name == *name);
     for (confirmation, regions) in decided.asked {
         let Some(monitor) = monitor_of(&confirmation.monitor_id) else { continue };
@@ -62,6 +65,7 @@ pub(super) fn confirm(
         if origin.is_some() {
             db.newest_confirmation.put(monitor, id);
         }
+
         for (region, agent) in &regions {
             let place = cast.region_by_id.get(region).copied().zip(agent_of(agent));
             let Some((region, agent)) = place else { continue };
@@ -76,6 +80,7 @@ pub(super) fn confirm(
             asked: regions.len(),
         });
     }
+
     for skipped in decided.skipped {
         let place = monitor_of(&skipped.monitor_id).zip(agent_of(&skipped.agent_id));
         let Some((monitor, agent)) = place else { continue };
@@ -106,12 +111,12 @@ fn budget(
     }
 }
 
-/// A monitor's newest confirmation, as decisions see it.
+/// Converts a monitor's latest confirmation round to the form used by the decision logic.
 pub(super) fn last(row: &ConfirmationRow, now: Timestamp) -> Last {
     Last { asked_at: row.asked_at, active: !row.settled && row.expires_at > now }
 }
 
-/// The agents that check a monitor now and were not lost.
+/// Returns the online agents that are currently assigned to a monitor.
 fn targets(db: &Database, cast: &Cast, monitor: MonitorIndex) -> Vec<ConfirmationTarget> {
     let seats = cast.monitors[monitor].seats.iter();
     let targets = seats.filter_map(|region| {
@@ -127,7 +132,7 @@ fn targets(db: &Database, cast: &Cast, monitor: MonitorIndex) -> Vec<Confirmatio
     targets.collect()
 }
 
-/// Closes the open round of a monitor.
+/// Closes a monitor's open confirmation round.
 pub(super) fn end(db: &mut Database, monitor: MonitorIndex, now: Timestamp) {
     let mut recent =
         db.confirmations.iter().rev().take_while(|(_, it)| it.asked_at > now - OLDEST_MS);
@@ -142,7 +147,7 @@ fn settle(db: &mut Database, confirmation: u64) {
     }
 }
 
-/// The scheduler signs every order that waits for it.
+/// Signs all pending confirmation orders, as the scheduler does.
 pub(super) fn sign(db: &mut Database, notes: &mut Vec<Note>, now: Timestamp) {
     let unsigned: Vec<((u64, RegionIndex), OrderRow)> = db
         .confirmations
@@ -154,6 +159,7 @@ pub(super) fn sign(db: &mut Database, notes: &mut Vec<Note>, now: Timestamp) {
         .filter(|(_, order)| !order.signed)
         .map(|(key, order)| (*key, order.clone()))
         .collect();
+
     if !unsigned.is_empty() {
         notes.push(Note::OrdersSigned);
     }
@@ -163,7 +169,7 @@ pub(super) fn sign(db: &mut Database, notes: &mut Vec<Note>, now: Timestamp) {
     }
 }
 
-/// The signed orders that still hold and that `agent` has not answered.
+/// Returns the signed, active orders that `agent` has not completed yet.
 pub(super) fn open_orders(
     db: &Database,
     cast: &Cast,
@@ -184,7 +190,7 @@ pub(super) fn open_orders(
     open
 }
 
-/// No confirmation holds for longer, ms.
+/// Maximum lifetime of a confirmation round, in milliseconds.
 const OLDEST_MS: TimeDelta = TimeDelta::from_mins(10);
 
 fn holds(confirmation: &ConfirmationRow, now: Timestamp) -> bool {
@@ -202,7 +208,8 @@ fn order_of(cast: &Cast, id: u64, confirmation: &ConfirmationRow) -> Burst {
     }
 }
 
-/// The confirmations that the rows of a batch say they answer, as far as this agent was asked.
+/// Returns the confirmation orders that `batch` refers to, ignoring any that were not issued to
+/// `agent`.
 pub(super) fn orders(
     db: &Database,
     cast: &Cast,
@@ -232,7 +239,7 @@ pub(super) fn orders(
     known.collect()
 }
 
-/// When the newest confirmation was asked that the agent answered with a success.
+/// Returns the request time of the latest confirmation round in which the agent's check succeeded.
 pub(super) fn answered(
     db: &Database,
     monitor: MonitorIndex,
@@ -242,11 +249,13 @@ pub(super) fn answered(
     db.answered.get(&(monitor, region, agent)).copied()
 }
 
-/// Counts what answers a confirmation, and settles one that everybody answered.
+/// Records the result of a confirmation check, and settles the round once every region has
+/// responded.
 pub(super) fn answer(db: &mut Database, seen: &StoredResult) {
     let Some(id) = seen.confirmation.and_then(|(id, _)| u64::try_from(id).ok()) else { return };
     let Some(confirmation) = db.confirmations.lock(&id).cloned() else { return };
     let Some(mut order) = db.orders.get(&(id, seen.region)).cloned() else { return };
+
     match seen.outcome {
         Outcome::Ok | Outcome::Degraded => order.successes += 1,
         _ => order.failures += 1,
@@ -256,6 +265,7 @@ pub(super) fn answer(db: &mut Database, seen: &StoredResult) {
         db.answered.put((confirmation.monitor, seen.region, order.agent), confirmation.asked_at);
     }
     db.orders.put((id, seen.region), order);
+
     if db.orders.range((id, 0)..=(id, usize::MAX)).all(|(_, order)| order.answered) {
         settle(db, id);
     }

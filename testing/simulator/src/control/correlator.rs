@@ -1,5 +1,5 @@
-//! Everything that waits is judged together, and what follows is written in one transaction, as
-//! in `control-plane/scheduler/src/correlator`.
+//! Evaluates all pending notifications together and writes the outcome in one transaction. Mirrors
+//! `control-plane/scheduler/src/correlator`.
 
 use super::database::Database;
 use super::incidents::{id_of, number_of};
@@ -9,7 +9,7 @@ use crate::world::cast::Cast;
 use hyperverge_control_core::paging::{INTENT_WAIT_MS, Surroundings, decide, plan};
 use hyperverge_control_core::time::Timestamp;
 
-/// Whether something has to be notified, or a group is over.
+/// Returns `true` if a notification is due or a group is ready to be resolved.
 pub(super) fn has_work(db: &Database, now: Timestamp) -> bool {
     let due = |at: Timestamp| at <= now || at > now + INTENT_WAIT_MS;
     db.unsettled.iter().any(|(key, ())| db.intents.get(key).is_some_and(|it| due(it.due_at)))
@@ -17,7 +17,7 @@ pub(super) fn has_work(db: &Database, now: Timestamp) -> bool {
         || paging::open_groups(db).any(|(id, group)| paging::is_over(db, id, group))
 }
 
-/// One round.
+/// Runs one iteration of the correlator.
 pub(super) fn round(db: &mut Database, cast: &Cast, notes: &mut Vec<Note>, now: Timestamp) {
     if trust::is_suspicious(db) {
         trust::judge(db, cast, notes, now);
@@ -25,10 +25,12 @@ pub(super) fn round(db: &mut Database, cast: &Cast, notes: &mut Vec<Note>, now: 
     if !has_work(db, now) {
         return;
     }
+
     let snapshot = paging::snapshot(db, cast, now);
     let mut input = snapshot.input(now);
     input.population = paging::count_neighbours(db, cast, &snapshot, &input, now);
     let plan = plan(&input, now);
+
     let recipients = &paging::recipients(cast);
     let former = db.groups.iter().map(|(_, it)| ((it.lead_incident_id, it.quiet), it.id));
     let former = former.filter(|_| !plan.forms.is_empty()).collect();
@@ -40,6 +42,7 @@ pub(super) fn round(db: &mut Database, cast: &Cast, notes: &mut Vec<Note>, now: 
     };
     let changes = decide(&snapshot, &input, plan, surroundings, &mut new_id, now);
     db.next_group = next;
+
     let marked = db.marks.iter().filter(|(_, at)| **at <= now).map(|(id, _)| *id);
     let compared =
         marked.chain(changes.compared.values().flatten().map(|id| number_of(*id))).collect();

@@ -1,5 +1,5 @@
-//! What the control plane knows: the tables of `migrations/` that decisions need,
-//! with indexes of the cast for ids.
+//! An in-memory model of the tables in `migrations/` that the decision logic needs. Rows are keyed
+//! by topology index instead of by ID.
 
 use super::table::{Redo, Table};
 use crate::agent::AgentSet;
@@ -21,22 +21,24 @@ use hyperverge_control_core::subject::SubjectKind;
 use hyperverge_control_core::time::{TimeDelta, Timestamp};
 use std::sync::Arc;
 
-/// An incident's number, in the order of opening.
+/// Identifies an incident. IDs are assigned sequentially as incidents open.
 pub type IncidentId = u64;
-/// What an incident is about: a monitor, an agent or a region by its index.
+/// The subject of an incident: a monitor, agent or region, identified by its index.
 pub type Subject = (SubjectKind, usize);
 
-/// An agent's signs of life. What is written apart in the product is a table
-/// apart here: a row is written as a whole.
+/// An agent's latest heartbeat.
+///
+/// The simulator always writes whole rows, so columns that production updates independently get
+/// their own table.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub struct HeartbeatRow {
-    /// Control-plane time, ms.
+    /// Control plane time of the heartbeat, in milliseconds.
     pub at: Timestamp,
-    /// The newest session.
+    /// Connection ID of the agent's latest session.
     pub connection: u64,
 }
 
-/// One assignment, current or ended.
+/// A current or past assignment of a monitor to an agent.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct AssignmentRow {
     pub agent: AgentIndex,
@@ -49,20 +51,21 @@ pub struct AssignmentRow {
     pub predecessor_through: Option<Timestamp>,
 }
 
-/// A batch that was stored.
+/// Row counts for a stored batch.
 #[derive(Debug, Clone, Copy, Default, PartialEq, Eq)]
 pub struct BatchRow {
     pub stored: u32,
     pub duplicates: u32,
     pub refused: u32,
-    /// Those of the refused rows that checked an older revision of their monitor.
+    /// Number of rejected rows that belong to an outdated monitor revision.
     pub outdated: u32,
 }
 
-/// (monitor, region, revision, slot, confirmation, index in it).
+/// The primary key of a result: monitor, region, revision, slot, confirmation ID and index within
+/// the confirmation.
 pub type ResultKey = (MonitorIndex, RegionIndex, i64, i64, u128, u32);
 
-/// An incident.
+/// A row of the `incidents` table.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct IncidentRow {
     pub(crate) details: Details,
@@ -76,43 +79,43 @@ pub struct IncidentRow {
     pub started_at: Timestamp,
     pub opened_at: Timestamp,
     pub resolved_at: Option<Timestamp>,
-    /// When the failure ended by the checks, if the incident is resolved and that is known.
+    /// When checks showed that the failure had ended. Only set for resolved incidents, if known.
     pub recovered_at: Option<Timestamp>,
     pub last_event: i64,
     pub changed_at: Timestamp,
     pub widest_down: Option<Scope>,
-    /// Its resolution was delayed once.
+    /// Whether the incident's resolution has ever been delayed by flapping.
     pub flaps: bool,
     pub announcement: Option<Announcement>,
-    /// It was announced as an outage.
+    /// Whether the incident was announced as an outage.
     pub paged: bool,
-    /// It has been an alert as a warning.
+    /// Whether the incident has been sent as a warning alert.
     pub stays_warning: bool,
     pub group: Option<u64>,
 }
 
-/// Something that people are to be notified of.
+/// A request to notify users of an incident event.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct IntentRow {
     pub kind: NoticeKind,
     pub due_at: Timestamp,
-    /// How long it was to wait, ms.
+    /// The requested notification delay, in milliseconds.
     pub waits: i64,
-    /// Only for routes that name such incidents.
+    /// Whether to notify only routes that explicitly match low-priority incidents.
     pub quiet: bool,
-    /// Why it was suppressed last.
+    /// The reason for the most recent suppression.
     pub suppressed: Option<String>,
-    /// Why it waits no more.
+    /// The outcome of the request, or `None` while it is pending.
     pub outcome: Option<String>,
 }
 
-/// A confirmation.
+/// A round of confirmation checks.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct ConfirmationRow {
     pub monitor: MonitorIndex,
     pub revision: i64,
-    /// The agent whose failure asked.
-    /// `None`: it asks again, without a new failure.
+    /// The agent whose failed check triggered the round, or `None` for a recheck without a new
+    /// failure.
     pub origin: Option<AgentIndex>,
     pub failures: u32,
     pub asked_at: Timestamp,
@@ -120,7 +123,7 @@ pub struct ConfirmationRow {
     pub settled: bool,
 }
 
-/// What one region was asked, and what it answered.
+/// A confirmation order for one region, and its results so far.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct OrderRow {
     pub agent: AgentIndex,
@@ -130,10 +133,11 @@ pub struct OrderRow {
     pub answered: bool,
 }
 
-/// A process: a replica, and which of its starts. One that restarted is another.
+/// Identifies a process by replica index and epoch, so that a restarted replica counts as a
+/// different holder.
 pub type Holder = (usize, u64);
 
-/// Work that one replica does at a time.
+/// A lease, which ensures that only one replica runs a task at a time.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct LeaseRow {
     pub holder: Holder,
@@ -141,30 +145,30 @@ pub struct LeaseRow {
     pub held_until: Timestamp,
 }
 
-/// Declares the tables once, with what every one of them must do in a transaction.
+/// Generates `Database` and `Transaction` from a list of tables.
 macro_rules! tables {
     ($($(#[$doc:meta])* $name:ident: $key:ty => $row:ty),+ $(,)?) => {
-        /// See the module's head.
+        /// The in-memory database shared by all replicas.
         #[derive(Debug, Default)]
         pub struct Database {
             $($(#[$doc])* pub $name: Table<$key, $row>,)+
-            /// Ids are given out and never taken back, as by a sequence.
+            /// Like SQL sequences, the ID counters are never rolled back.
             pub next_incident: IncidentId,
             pub next_confirmation: u64,
             pub next_group: u64,
         }
 
-        /// What a transaction does.
+        /// The writes and locks of an uncommitted transaction.
         #[derive(Debug)]
         pub struct Transaction { $($name: Redo<$key, $row>,)+ }
 
         impl Database {
-            /// Takes everything back that was written since the last time.
+            /// Undoes all uncommitted writes and returns them as a transaction.
             pub fn roll_back(&mut self) -> Transaction {
                 Transaction { $($name: self.$name.roll_back(),)+ }
             }
 
-            /// Commits, unless what was locked has changed; whether it did.
+            /// Commits `transaction`, or returns `false` if a row it locked has since changed.
             pub fn commit(&mut self, transaction: Transaction) -> bool {
                 let unchanged = true $(&& self.$name.is_unchanged(&transaction.$name))+;
                 if unchanged {
@@ -175,7 +179,7 @@ macro_rules! tables {
         }
 
         impl Transaction {
-            /// Whether it writes nothing.
+            /// Returns `true` if the transaction contains no writes.
             pub fn is_empty(&self) -> bool {
                 true $(&& self.$name.is_empty())+
             }
@@ -185,70 +189,72 @@ macro_rules! tables {
 
 tables! {
     heartbeats: AgentIndex => HeartbeatRow,
-    /// Agents that are taken as lost, since when.
+    /// The time at which each offline agent was marked offline.
     lost: AgentIndex => Timestamp,
-    /// Agents that lost their vote, since when.
+    /// The time at which each distrusted agent lost its vote.
     distrusted: AgentIndex => Timestamp,
-    /// Every such time by its start, with its end.
+    /// The end of each period of distrust, keyed by agent and start time.
     distrust_periods: (AgentIndex, Timestamp) => Option<Timestamp>,
-    /// All slots of the agent up to here are known.
+    /// The time up to which each agent has reported all of its slots.
     complete: AgentIndex => Timestamp,
-    /// The number that is expected next.
+    /// The next batch number expected on each lane.
     lanes: (AgentIndex, Lane) => u64,
     batches: (AgentIndex, Lane, u64) => BatchRow,
     current: (MonitorIndex, RegionIndex) => AssignmentRow,
-    /// The newest that ended.
+    /// The most recently ended assignment for each monitor and region.
     ended: (MonitorIndex, RegionIndex) => AssignmentRow,
-    /// Everything an agent was ever asked.
+    /// All current and past assignments for each agent and monitor.
     asked: (AgentIndex, MonitorIndex) => Vec<AssignmentRow>,
     sets: AgentIndex => Arc<AgentSet>,
-    /// Every specification that a monitor had, by its number.
+    /// All revisions of each monitor, keyed by revision number.
     revisions: (MonitorIndex, i64) => Revision,
-    /// When a region's first check started that succeeded or failed. Targets never change here.
+    /// Start time of each region's first successful or failed check. This is never reset, because
+    /// simulated targets don't change.
     able: (MonitorIndex, RegionIndex) => Timestamp,
-    /// `None`: it cannot be dated.
+    /// Stored check results. The value is `None` if the result has no reliable timestamp.
     results: ResultKey => Option<SlotReport>,
-    /// The newest stored slot, with the revision.
+    /// The revision and slot of the latest stored check.
     newest: (MonitorIndex, RegionIndex) => (i64, Newest),
     region_states: (MonitorIndex, RegionIndex) => StateRow,
     monitor_states: MonitorIndex => MonitorState,
     recent: MonitorIndex => RecentChecks,
     incidents: IncidentId => IncidentRow,
-    /// The open one that follows the verdict.
+    /// The open incident that tracks each subject's verdict.
     open: Subject => IncidentId,
-    /// The warning that rests while an outage is open.
+    /// Warning incidents that are suspended while their subject has an open outage.
     resting: Subject => IncidentId,
     intents: (IncidentId, i64) => IntentRow,
-    /// Those that wait.
+    /// Keys of the intents that are still pending.
     unsettled: (IncidentId, i64) => (),
     groups: u64 => StoredGroup,
-    /// What each channel holds of an incident, and the messages of each alert.
+    /// The alerts sent for each incident, keyed by incident and channel.
     held: (IncidentId, usize) => HeldMember,
     outbox: AlertKey => Outbox,
-    /// When the alerts of an incident must be compared again.
+    /// When each incident's alerts must next be reconciled.
     marks: IncidentId => Timestamp,
     leases: &'static str => LeaseRow,
     confirmations: u64 => ConfirmationRow,
     newest_confirmation: MonitorIndex => u64,
-    /// When the newest confirmation was asked that an agent answered with a success.
+    /// Request time of the latest confirmation round in which each agent's check succeeded.
     answered: (MonitorIndex, RegionIndex, AgentIndex) => Timestamp,
     orders: (u64, RegionIndex) => OrderRow,
 }
 
 impl Database {
-    /// The revisions of a monitor, the oldest first.
+    /// Returns a monitor's revisions, oldest first.
     pub fn revisions_of(&self, monitor: MonitorIndex) -> impl Iterator<Item = &Revision> {
         self.revisions.range((monitor, 0)..(monitor + 1, 0)).map(|(_, revision)| revision)
     }
 
-    /// The intents of an incident that wait.
+    /// Returns an incident's pending intents with their event numbers.
     pub fn waiting(&self, incident: IncidentId) -> impl Iterator<Item = (i64, &IntentRow)> {
         self.unsettled
             .range((incident, i64::MIN)..=(incident, i64::MAX))
             .filter_map(|(key, ())| Some((key.1, self.intents.get(key)?)))
     }
 
-    /// Takes or renews a lease; its fence, or `None` while somebody else holds it.
+    /// Acquires or renews a lease. Returns the fencing token, or `None` if another process holds
+    /// the lease.
     pub fn acquire(
         &mut self,
         name: &'static str,
@@ -267,7 +273,7 @@ impl Database {
         Some(fence)
     }
 
-    /// Whether the lease is still held with this fence.
+    /// Returns `true` if `holder` still holds the lease with the given fencing token.
     pub fn guard(
         &mut self,
         name: &'static str,

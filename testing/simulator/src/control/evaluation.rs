@@ -1,5 +1,5 @@
-//! Loads a monitor, lets the product decide, and writes the changes, as
-//! `control-plane/services/src/evaluation/` does.
+//! Loads a monitor, evaluates it with the production logic and stores the changes. Mirrors
+//! `control-plane/services/src/evaluation/`.
 
 use super::database::{Database, IncidentId};
 use super::incidents::{open_of, record};
@@ -16,7 +16,8 @@ use hyperverge_control_core::subject::SubjectKind;
 use hyperverge_control_core::time::{TimeDelta, Timestamp};
 use std::sync::Arc;
 
-/// Evaluates a monitor: what its regions reported, or what time alone changes.
+/// Evaluates a monitor against new reports. If `reports` is empty, only time-based transitions
+/// apply.
 pub(super) fn evaluate(
     db: &mut Database,
     cast: &Cast,
@@ -30,7 +31,7 @@ pub(super) fn evaluate(
     evaluate_by(db, cast, monitor, decide, notes, now)
 }
 
-/// Evaluates a monitor without reports, and plans when its regions check again.
+/// Evaluates a monitor without new reports, and schedules its next recheck.
 pub(super) fn evaluate_and_recheck(
     db: &mut Database,
     cast: &Cast,
@@ -74,13 +75,13 @@ fn load(
     Some((MonitorSnapshot { monitor, state, incident, delayed_until: None }, id))
 }
 
-/// A monitor with what is known of its regions.
+/// Loads a monitor together with the state of its regions.
 pub(super) fn watched(db: &Database, cast: &Cast, monitor: MonitorIndex) -> WatchedMonitor {
     let watched = &cast.monitors[monitor];
     let ability = |region: &RegionIndex| Ability {
         able_at: db.able.get(&(monitor, *region)).copied(),
         assigned_at: db.current.get(&(monitor, *region)).map(|current| current.assigned_at),
-        // No simulated agent refuses a check or is revoked.
+        // Simulated agents never reject checks and are never revoked.
         ..Ability::default()
     };
     let no_votes = without_vote(&watched.seats.iter().map(ability).collect::<Vec<_>>());
@@ -90,6 +91,7 @@ pub(super) fn watched(db: &Database, cast: &Cast, monitor: MonitorIndex) -> Watc
         seats.map(|(region, no_vote)| seat(db, cast, (monitor, *region), no_vote)).collect();
     let recent = db.recent.get(&monitor).cloned().unwrap_or_default();
     recent.apply(&mut seats);
+
     WatchedMonitor {
         monitor_id: watched.id,
         revision: watched.revision,
@@ -143,6 +145,7 @@ fn apply(
         }
     }
     changes.recent.take().into_iter().for_each(|recent| db.recent.put(monitor, recent));
+
     let before = &snapshot.state;
     if let (Some(next), Some(input)) = (changes.state.take(), &changes.input) {
         if (next.verdict, next.scope) != (before.verdict, before.scope) {
@@ -157,6 +160,7 @@ fn apply(
         }
         db.monitor_states.put(monitor, next);
     }
+
     if let Some(change) = changes.change.take() {
         let change = (change, changes.recovered_at);
         record(db, (SubjectKind::Monitor, monitor), incident, change, notes, now);

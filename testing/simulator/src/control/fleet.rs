@@ -1,5 +1,6 @@
-//! Who is lost, who is silent, who gets which monitor, and whose vote grew old: the
-//! reconcilers of `control-plane/scheduler/src/liveness/` and `…/planner/`.
+//! Detects offline agents and regions, assigns monitors and expires stale votes. Mirrors the
+//! reconcilers in `control-plane/scheduler/src/liveness/` and
+//! `control-plane/scheduler/src/planner/`.
 
 use super::database::{AssignmentRow, Database};
 use super::evaluation;
@@ -21,14 +22,15 @@ use hyperverge_protocol::monitor::Kind;
 use std::collections::BTreeSet;
 use std::sync::Arc;
 
-/// An agent seals a batch at least every 10 s; one that is this late lags, ms.
+/// Reporting delay, in milliseconds, beyond which an agent is lagging. Agents seal a batch at least
+/// every 10 seconds.
 const LAG_MS: TimeDelta = TimeDelta::from_secs(15);
-/// Monitors of one round of [`stale`].
+/// Maximum number of monitors evaluated per call to [`evaluate_stale_monitors`].
 const PAGE: usize = 1_000;
-/// An unchanged set is signed again when it is this old, ms.
+/// Age, in milliseconds, at which an unchanged assignment set is signed again.
 const RENEW_AFTER_MS: TimeDelta = TimeDelta::from_hours(1);
 
-/// Agents lost and found; one incident for each silent region.
+/// Marks agents as offline or online, and maintains one incident per offline region.
 pub(super) fn liveness(
     db: &mut Database,
     cast: &Cast,
@@ -61,6 +63,7 @@ pub(super) fn liveness(
             _ => {}
         }
     }
+
     let plan = liveness::plan(&input, Settings::default(), now);
     let index_of = |id: &String| cast.agents.iter().position(|agent| agent.name == *id);
     for agent in plan.lost.iter().filter_map(|(id, _)| index_of(id)) {
@@ -71,6 +74,7 @@ pub(super) fn liveness(
         db.lost.remove(&agent);
         notes.push(Note::AgentFound(agent));
     }
+
     for region in &plan.silent {
         let Some(index) = cast.region_by_id.get(&region.region_id).copied() else { continue };
         let subject = (SubjectKind::Region, index);
@@ -80,7 +84,7 @@ pub(super) fn liveness(
             TimeDelta::from_millis(cast.group_wait),
             now,
         );
-        // A region whose agents are at fault is one incident already.
+        // Don't replace an incident that the region already has because of faulty agents.
         follow(db, subject, |open| open.is_none().then_some(offline), notes, now);
     }
     for region in &plan.heard {
@@ -89,10 +93,11 @@ pub(super) fn liveness(
         let back = |open: Option<&Open>| Some(fleet::region_back(&input, named, open?, now));
         follow(db, (SubjectKind::Region, index), back, notes, now);
     }
+
     offline(db, cast, (&input, &plan), notes, now);
 }
 
-/// What concerns everybody: regions and agents that have been offline for minutes.
+/// Updates the global incidents for regions and agents that have been offline for several minutes.
 fn offline(
     db: &mut Database,
     cast: &Cast,
@@ -105,6 +110,7 @@ fn offline(
         let offline = |open: Option<&Open>| Some(fleet::region_long_offline(name, open?, now));
         follow(db, (SubjectKind::Region, region), offline, notes, now);
     }
+
     let index_of = |id: &String| cast.agents.iter().position(|agent| agent.name == *id);
     for (name, heard) in &plan.stay_offline {
         let Some(agent) = index_of(name) else { continue };
@@ -125,7 +131,8 @@ fn offline(
     }
 }
 
-/// Evaluates the next page of monitors that may turn by time alone, after `cursor`.
+/// Evaluates the next page of monitors whose verdict can change without new results, starting after
+/// `cursor`.
 pub(super) fn stale(
     db: &mut Database,
     cast: &Cast,
@@ -138,6 +145,7 @@ pub(super) fn stale(
     let states = db.monitor_states.iter();
     turning.extend(states.filter(|(_, it)| !it.is_steady()).map(|(id, _)| *id));
     turning.extend(db.recent.iter().filter(|(_, it)| it.is_watched()).map(|(id, _)| *id));
+
     let fresh = now - LAG_MS..=now + LAG_MS;
     let lags =
         |agent: &AgentIndex| db.complete.get(agent).is_none_or(|through| !fresh.contains(through));
@@ -145,15 +153,16 @@ pub(super) fn stale(
         let lagging = db.current.iter().filter(|(_, row)| lags(&row.agent));
         turning.extend(lagging.map(|((monitor, _), _)| *monitor));
     }
+
     let after = cursor.map_or(0, |monitor| monitor + 1);
     let page: Vec<MonitorIndex> = turning.range(after..).take(PAGE).copied().collect();
     let evaluate = |it: &MonitorIndex| evaluation::evaluate_and_recheck(db, cast, *it, notes, now);
     let evaluated: Vec<_> = page.iter().filter_map(evaluate).collect();
     super::confirmations::confirm(db, cast, &evaluated, notes, now);
-    page.last().copied().filter(|_| page.len() == PAGE)
+    if page.len() == PAGE { page.last().copied() } else { None }
 }
 
-/// Plans assignments and renews the sets that change.
+/// Plans assignments and reissues the assignment sets that have changed.
 pub(super) fn plan(db: &mut Database, cast: &Cast, notes: &mut Vec<Note>, now: Timestamp) {
     let plan = assignment::plan(&input(db, cast), now);
     write(db, cast, &plan, now);
@@ -186,6 +195,7 @@ fn input(db: &Database, cast: &Cast) -> assignment::Input {
         is_draining: false,
         is_settled: false,
     });
+
     let monitors = cast.monitors.iter();
     let regions = cast.regions.iter();
     assignment::Input {
@@ -238,6 +248,7 @@ fn write(db: &mut Database, cast: &Cast, plan: &Plan, now: Timestamp) {
         db.ended.put(place, ended);
         db.current.remove(&place);
     }
+
     for assign in &plan.assigns {
         let Some(place) = place_of(cast, assign.monitor_id, assign.region_id) else { continue };
         db.current.lock(&place);
@@ -278,6 +289,7 @@ fn renew(db: &mut Database, agent: AgentIndex, now: Timestamp) {
             first_due_ms: row.slots.first_due_ms.map(Timestamp::as_millis),
         })
         .collect();
+
     let last = db.sets.get(&agent);
     let version = last.map_or(0, |last| last.version + 1).max(now.as_millis());
     let same = last.filter(|last| last.places == places);

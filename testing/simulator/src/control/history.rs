@@ -1,5 +1,5 @@
-//! Lets the product compute a monitor's history from what is stored, as
-//! `control-plane/scheduler/src/record/` does, but for the whole run at once.
+//! Computes a monitor's verdict history from stored results. Mirrors
+//! `control-plane/scheduler/src/record/`, but processes the whole run at once.
 
 use super::EPOCH_MS;
 use super::database::Database;
@@ -11,7 +11,7 @@ use hyperverge_control_core::record::{Window, record};
 use hyperverge_control_core::time::Timestamp;
 use hyperverge_control_core::uptime::VerdictChange;
 
-/// The verdicts of a monitor from the start until `now`.
+/// Returns a monitor's verdict changes from the start of the run until `now`.
 pub fn verdicts(
     db: &Database,
     cast: &Cast,
@@ -29,6 +29,7 @@ pub fn verdicts(
     let distrust_periods = db.distrust_periods.iter().map(|((agent, from), until)| {
         DistrustPeriod { agent_id: cast.agents[*agent].name.clone(), from: *from, until: *until }
     });
+
     let history = History {
         revisions: db.revisions_of(monitor).cloned().collect(),
         regions: regions.collect(),
@@ -62,7 +63,8 @@ fn assignments(db: &Database, cast: &Cast, monitor: MonitorIndex) -> Vec<PastAss
     assignments
 }
 
-/// History does not depend on when results arrived, so they all arrive `now`.
+/// Loads a monitor's results as if they all arrived at `now`, because verdict history doesn't
+/// depend on arrival times.
 fn arrivals(db: &Database, cast: &Cast, monitor: MonitorIndex, now: Timestamp) -> Vec<Arrival> {
     let first = |monitor| (monitor, 0, 0, i64::MIN, 0, 0);
     let results = db.results.range(first(monitor)..first(monitor + 1));

@@ -1,4 +1,4 @@
-//! Incidents: what a change of one depends on, and writing it.
+//! Loads open incidents and stores changes to them.
 
 use super::database::{Database, IncidentId, IncidentRow, IntentRow, Subject};
 use super::note::Note;
@@ -13,23 +13,24 @@ use hyperverge_control_core::subject::SubjectKind;
 use hyperverge_control_core::time::Timestamp;
 use uuid::Uuid;
 
-/// How an incident or a group is called where the product wants an id.
+/// Converts an incident or group number to the UUID that production code expects.
 pub(super) fn id_of<I: Id>(number: u64) -> I {
     I::from_uuid(Uuid::from_u128(u128::from(number)))
 }
 
-/// The number behind such an id.
+/// Returns the incident or group number encoded in `id`.
 pub(super) fn number_of(id: impl Id) -> u64 {
     u64::try_from(id.as_uuid().as_u128()).unwrap_or(0)
 }
 
-/// The id of a subject, as the product stores it.
+/// Returns a subject's ID in the format stored in production.
 pub(super) fn subject_id(cast: &Cast, (kind, index): Subject) -> String {
     match kind {
         SubjectKind::Monitor => cast.monitors[index].id.to_string(),
         SubjectKind::Agent => cast.agents[index].name.clone(),
         SubjectKind::Region => cast.regions[index].id.to_string(),
-        // Its disk has no end here, and every receiver answers.
+        // These subjects never fail in the simulator: disk space is unlimited and receivers always
+        // respond.
         SubjectKind::Database
         | SubjectKind::Channel
         | SubjectKind::Secret
@@ -38,7 +39,7 @@ pub(super) fn subject_id(cast: &Cast, (kind, index): Subject) -> String {
     }
 }
 
-/// The subject with such an id.
+/// Looks up a subject by its stored ID.
 pub(super) fn subject_of(cast: &Cast, kind: SubjectKind, id: &str) -> Option<Subject> {
     let index = match kind {
         SubjectKind::Monitor => *cast.monitor_by_id.get(&id.parse().ok()?)?,
@@ -53,7 +54,7 @@ pub(super) fn subject_of(cast: &Cast, kind: SubjectKind, id: &str) -> Option<Sub
     Some((kind, index))
 }
 
-/// The open incidents about agents and regions: subject and cause.
+/// Returns the subject and cause of each open agent or region incident.
 pub(super) fn platform_incidents(
     db: &Database,
 ) -> impl Iterator<Item = (Subject, Option<&String>)> {
@@ -61,13 +62,14 @@ pub(super) fn platform_incidents(
     open.map(|(subject, id)| (*subject, db.incidents.get(id).and_then(|row| row.cause.as_ref())))
 }
 
-/// The subject's open incident, locked, with what a change of it depends on.
+/// Locks and returns the subject's open incident, with the state needed to update it.
 pub(super) fn open_of(db: &mut Database, subject: Subject) -> Option<(IncidentId, Open)> {
     let id = *db.open.lock(&subject)?;
     let row = db.incidents.lock(&id)?.clone();
     let mut waiting = db.waiting(id).map(|(_, intent)| intent);
     let opening = waiting.find(|intent| intent.kind == NoticeKind::Opened && !intent.quiet);
     let phase = OutagePhase::new(row.paged, opening.map(|intent| intent.suppressed.is_some()));
+
     let open = Open {
         verdict: row.verdict,
         scope: row.scope,
@@ -86,7 +88,7 @@ pub(super) fn open_of(db: &mut Database, subject: Subject) -> Option<(IncidentId
     Some((id, open))
 }
 
-/// Compares the condition of a subject with its open incident, and writes the change.
+/// Opens, updates or resolves the subject's incident to match its condition.
 pub(super) fn follow(
     db: &mut Database,
     subject: Subject,
@@ -101,7 +103,8 @@ pub(super) fn follow(
     }
 }
 
-/// Writes a change to the subject's incident, with the time at which checks saw the failure end.
+/// Stores a change to the subject's incident. `recovered_at` is when checks showed that the failure
+/// had ended.
 pub(super) fn record(
     db: &mut Database,
     subject: Subject,
@@ -119,6 +122,7 @@ pub(super) fn record(
         db.next_incident += 1;
         (db.next_incident, IncidentRow::new(subject, &change, now))
     });
+
     row.flaps = change.flaps(row.flaps);
     row.details = change.details().clone();
     let kind = change.kind();
@@ -135,6 +139,7 @@ pub(super) fn record(
     if change.verdict == Verdict::Down {
         row.widest_down = row.widest_down.max(Some(change.scope));
     }
+
     match kind {
         EventKind::Opened => db.open.put(subject, id),
         EventKind::Resolved => {
@@ -147,6 +152,7 @@ pub(super) fn record(
         }
         _ => {}
     }
+
     if let Some(asked) = change.intent {
         let intent = IntentRow {
             kind: asked.kind,
@@ -161,6 +167,7 @@ pub(super) fn record(
         let event = row.last_event;
         notes.push(Note::Intent { incident: id, event, kind: asked.kind, outcome: None });
     }
+
     db.incidents.put(id, row.clone());
     let reasons = change.reasons;
     notes.push(Note::Incident { id, subject, kind, row: Box::new(row), reasons });
@@ -193,7 +200,7 @@ impl IncidentRow {
         }
     }
 
-    /// The incident as the product reads it.
+    /// Converts the row to the production `Incident` type.
     pub(super) fn stored(&self, cast: &Cast, id: IncidentId) -> Incident {
         Incident {
             id: id_of(id),

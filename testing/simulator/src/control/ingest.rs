@@ -1,5 +1,5 @@
-//! Batches become rows, once, and what follows from them in the same transaction,
-//! as `control-plane/gateway/src/ingest/` does it.
+//! Stores each batch exactly once, and applies its effects in the same transaction. Mirrors
+//! `control-plane/gateway/src/ingest/`.
 
 use super::confirmations;
 use super::database::{BatchRow, Database};
@@ -18,23 +18,23 @@ use hyperverge_protocol::wire::{BatchAcknowledged, Refusal, RefusalCode, ResultB
 use std::collections::BTreeSet;
 use std::sync::Arc;
 
-/// A batch that came.
+/// A received batch that is waiting to be stored.
 #[derive(Debug, Clone)]
 pub struct Waiting {
     pub agent: AgentIndex,
-    /// Over which connection its answer goes.
+    /// The connection on which to send the response.
     pub connection: u64,
     pub batch: Arc<ResultBatch>,
 }
 
-/// The answer to its sender.
+/// The response to the agent that sent a batch.
 #[derive(Debug, Clone)]
 pub enum Answer {
     Acknowledged(BatchAcknowledged),
     Refused(Refusal),
 }
 
-/// Stores a group of batches; the answers are in their order.
+/// Stores a group of batches and returns their responses in the same order.
 pub fn store(
     db: &mut Database,
     cast: &Cast,
@@ -46,7 +46,8 @@ pub fn store(
     group.iter().map(|waiting| one(db, cast, waiting, reports, notes, now)).collect()
 }
 
-/// A batch's lane and number are taken as they are: the world forges nothing.
+/// Returns the batch's lane. Lanes and batch numbers are trusted, because simulated agents never
+/// forge them.
 fn lane_of(batch: &ResultBatch) -> Lane {
     Lane::from_wire(batch.lane).unwrap_or(Lane::Live)
 }
@@ -71,6 +72,7 @@ fn one(
             refused: row.refused,
         })
     };
+
     if batch.number < expected {
         let known = db.batches.get(&(agent, lane, batch.number)).copied();
         let rows = u32::try_from(batch.rows.len()).unwrap_or(u32::MAX);
@@ -85,12 +87,14 @@ fn one(
             ..Refusal::default()
         });
     }
+
     let row = rows(db, cast, waiting, reports, notes, now);
-    // A refused row leaves a hole, so such a batch does not say how far it is known.
+    // A rejected row leaves a gap, so its batch must not advance the completeness watermark.
     let through = batch.complete_through_ms.filter(|_| !batch.undated && row.refused == 0);
     if let Some(through) = through.filter(|_| is_of_present_set(db, agent, batch)) {
         raise_complete_through(db, agent, Timestamp::from_millis(through), now + SKEW_MS);
     }
+
     db.batches.put((agent, lane, batch.number), row);
     db.lanes.put((agent, lane), expected + 1);
     let BatchRow { refused, outdated, .. } = row;
@@ -98,13 +102,18 @@ fn one(
     acknowledge(row)
 }
 
-/// Completeness under an older set would be read as success for what nobody has looked at yet.
+/// Returns `true` if the batch was produced under the agent's current assignment set.
+///
+/// A watermark from an older set would imply success for monitors that haven't been checked yet.
 fn is_of_present_set(db: &Database, agent: AgentIndex, batch: &ResultBatch) -> bool {
     let present = db.sets.get(&agent).map(|set| set.content_version);
     present.is_none_or(|present| batch.set_version.cast_signed() >= present)
 }
 
-/// What is known and lies after `latest` was shown by a clock that was set back since.
+/// Advances the agent's completeness watermark, up to `latest`.
+///
+/// A stored watermark beyond `latest` is overwritten, because the clock must have been set back
+/// since it was written.
 fn raise_complete_through(
     db: &mut Database,
     agent: AgentIndex,
@@ -129,6 +138,7 @@ fn rows(
     let region = cast.agents[agent].region;
     let validator = validator(db, cast, agent, batch, now);
     let monitor_of = |id: &MonitorId| cast.monitor_by_id.get(id).copied();
+
     let mut count = BatchRow::default();
     let mut accepted = Vec::with_capacity(batch.rows.len());
     for row in &batch.rows {
@@ -143,6 +153,7 @@ fn rows(
             .push((seen(monitor, agent, region, &row, outcome, !batch.undated), report.clone()));
         reports.add((monitor, region, row.revision), agent, report);
     }
+
     for missed in &batch.missed {
         let found = validator.missed(missed).ok();
         match found.and_then(|it| Some((monitor_of(&it.range.monitor_id)?, it))) {
@@ -152,7 +163,8 @@ fn rows(
             None => count.refuse(cast, &missed.monitor_id, missed.revision),
         }
     }
-    // Before the rows are there: the newest until now.
+
+    // Load the previous checks now, before the new rows replace them as the latest.
     reports.read_newest(db, region);
     for ((mut seen, confirmation), report) in accepted {
         let index = seen.confirmation.map_or(0, |(_, index)| index);
@@ -179,7 +191,8 @@ impl BatchRow {
     }
 }
 
-/// Stores the first check that gives a region its vote, as `control-plane/gateway/src/ingest/abilities.rs`.
+/// Records the first check that qualifies a region to vote. Mirrors
+/// `control-plane/gateway/src/ingest/abilities.rs`.
 fn note_ability(
     db: &mut Database,
     place: (MonitorIndex, RegionIndex),
@@ -193,7 +206,7 @@ fn note_ability(
     }
 }
 
-/// What the agent was asked of the monitors in the batch.
+/// Builds a validator from the agent's assignments for the monitors in `batch`.
 fn validator(
     db: &Database,
     cast: &Cast,
@@ -216,12 +229,14 @@ fn validator(
             last_slot: row.last_slot,
         })
     });
+
     let boot = BootId::from_slice(&batch.boot_id).unwrap_or_default();
     let boot = batch.undated.then_some(boot);
     RowValidator::new(assigned, confirmations::orders(db, cast, agent, batch), boot, now)
 }
 
-/// An accepted row, and the confirmation or boot in its key.
+/// Converts an accepted row to a `StoredResult`. Also returns the confirmation or boot ID that
+/// forms part of its key.
 fn seen(
     monitor: MonitorIndex,
     agent: AgentIndex,
@@ -248,7 +263,8 @@ fn seen(
     (seen, row.burst_id.as_u128())
 }
 
-/// Whether it is newer than everything known of its place.
+/// Updates the latest check for the result's monitor and region. Returns `true` if the result is
+/// newer than all stored results.
 fn note_newest(db: &mut Database, seen: &StoredResult, undated: bool) -> bool {
     let place = (seen.monitor, seen.region);
     let known = db.newest.get(&place).filter(|(revision, _)| *revision == seen.revision);
@@ -258,7 +274,9 @@ fn note_newest(db: &mut Database, seen: &StoredResult, undated: bool) -> bool {
     if undated {
         return newer;
     }
-    // A confirmation's check owns no slot: the slot's own may still come.
+
+    // A confirmation check doesn't fill its slot, because the scheduled check for that slot may
+    // still arrive.
     let own = if seen.confirmation.is_some() { seen.slot - 1 } else { seen.slot };
     let slot = known.map_or(own, |known| match seen.confirmation {
         Some(_) => known.slot,

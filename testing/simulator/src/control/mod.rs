@@ -1,10 +1,10 @@
-//! The control plane: replicas that share a database, each with the tasks of the
-//! real one, around the real decisions.
+//! The simulated control plane. Its replicas share a database, and run the same tasks and decision
+//! logic as production.
 //!
-//! A piece of [`Work`] runs in one transaction: [`Control::begin`] decides and
-//! says when it commits, [`Control::commit`] makes it true or finds that another
-//! replica was faster. The files beside this one are the shells, as thin as the
-//! product's, and named after them.
+//! Each [`Work`] item runs in one transaction. [`Control::begin`] computes the changes and the
+//! commit time, and [`Control::commit`] applies them unless they conflict with another replica's.
+//! The submodules are thin wrappers around the decision logic, named after their production
+//! counterparts.
 
 pub mod database;
 pub mod history;
@@ -41,25 +41,26 @@ pub use replica::{Replica, Session};
 pub use rounds::Task;
 pub use transaction::{Outcome, Pending, Work};
 
-/// When virtual time 0 is in control-plane time, ms: 2026-01-01T00:00:00Z.
+/// The control plane time at virtual time 0, in milliseconds since the Unix epoch
+/// (2026-01-01T00:00:00Z).
 pub const EPOCH_MS: i64 = 1_767_225_600_000;
 
-/// See the module's head.
+/// A simulated control plane: a set of replicas and their shared database.
 #[derive(Debug)]
 pub struct Control {
     pub db: Database,
     pub replicas: Vec<Replica>,
-    /// What the database's clock was set by, ms.
+    /// Total adjustment of the database clock, in milliseconds.
     pub stepped: i64,
-    /// From when until when the database takes nothing.
+    /// Start and end of the period in which the database is unreachable.
     pub database_away: Option<(i64, i64)>,
     random: Random,
-    /// Whether the product's rule decides; else only results are stored.
+    /// Whether HyperVerge's alerting logic runs. If `false`, results are only stored.
     decides: bool,
 }
 
 impl Control {
-    /// A control plane that knows the cast and has heard nobody yet.
+    /// Creates a control plane with the topology's monitors and no connected agents.
     pub fn new(cast: &Cast, decides: bool) -> Self {
         let mut db = Database::default();
         for monitor in 0..cast.monitors.len() {
@@ -76,6 +77,7 @@ impl Control {
                 recheck: None,
             };
             db.monitor_states.put(monitor, state);
+
             let spec = cast.monitors[monitor].monitor.spec.clone();
             let first = Revision {
                 number: 1,
@@ -85,6 +87,7 @@ impl Control {
             };
             db.revisions.put((monitor, 1), first);
         }
+
         let enrolled = db.roll_back();
         db.commit(enrolled);
         Self {
@@ -97,18 +100,20 @@ impl Control {
         }
     }
 
-    /// The database's clock.
+    /// Converts the virtual time `now` to database time.
     pub fn clock(&self, now: i64) -> i64 {
         EPOCH_MS + now + self.stepped
     }
 
-    /// Whether the database takes transactions.
+    /// Returns `true` if the database is accepting transactions.
     pub fn is_reachable(&self, now: i64) -> bool {
         self.database_away.is_none_or(|(_, until)| now >= until)
     }
 
-    /// Somebody changes a monitor of the cast, by the API; without a specification it is deleted.
-    /// It is committed at once: whoever decides by what it was meets another transaction.
+    /// Updates a monitor as the API would, or deletes it if `spec` is `None`.
+    ///
+    /// The change commits immediately, so pending transactions that depend on the old state will
+    /// conflict.
     pub fn change(
         &mut self,
         cast: &Cast,
@@ -129,12 +134,12 @@ impl Control {
         notes
     }
 
-    /// Whether the product's rule decides.
+    /// Returns `true` if HyperVerge's alerting logic runs.
     pub fn decides(&self) -> bool {
         self.decides
     }
 
-    /// One of the replicas that would take a new session.
+    /// Picks a random replica that can accept a new session.
     pub fn pick(&mut self, now: i64) -> Option<usize> {
         let able: Vec<usize> =
             (0..self.replicas.len()).filter(|index| self.replicas[*index].runs(now)).collect();

@@ -1,5 +1,5 @@
-//! What a committed transaction did, for the report, the reference model and the
-//! tasks that have to be woken.
+//! Events emitted by committed transactions. They feed the report and the reference model, and wake
+//! background tasks.
 
 use super::database::{IncidentId, IncidentRow, Subject};
 use crate::world::cast::{AgentIndex, MonitorIndex, RegionIndex};
@@ -11,7 +11,7 @@ use hyperverge_control_core::notification::{Notice, NoticeKind};
 use hyperverge_control_core::paging::Cause;
 use hyperverge_protocol::outcome::Outcome;
 
-/// One observation, as it was stored.
+/// A check result that has been stored.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct StoredResult {
     pub monitor: MonitorIndex,
@@ -19,56 +19,58 @@ pub struct StoredResult {
     pub agent: AgentIndex,
     pub revision: i64,
     pub slot: i64,
-    /// Answers a confirmation.
+    /// The round ID and the index within that round, if this is a confirmation check.
     pub confirmation: Option<(u128, u32)>,
-    /// Control-plane time, ms.
+    /// Control plane time at which the check started, in milliseconds.
     pub started_at: i64,
     pub ended_at: i64,
     pub outcome: Outcome,
     pub reason: String,
-    /// It could be dated.
+    /// Whether the result has a reliable timestamp.
     pub dated: bool,
-    /// What is known already is stored, and no news.
+    /// Whether the result arrived out of order. Late results are stored, but say nothing about the
+    /// current state.
     pub late: bool,
 }
 
-/// A notice that goes out.
+/// A notification that was sent to one or more channels.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct SentNotice {
     pub kind: NoticeKind,
-    /// Through whose event it is notified.
+    /// The incident whose event triggered the notification.
     pub incident: IncidentId,
-    /// The incidents it tells about: one, or a group's.
+    /// The incidents covered by the notification: a single incident or the members of a group.
     pub members: Vec<IncidentId>,
-    /// Those of them whose beginning this tells.
+    /// The members whose start this notification announces.
     pub begins: Vec<IncidentId>,
     pub group: Option<u64>,
     pub channels: Vec<usize>,
     pub summary: String,
-    /// How long it waited for what belongs to it, ms.
+    /// Time spent waiting for related incidents, in milliseconds.
     pub waited: i64,
-    /// The opening was never notified; this tells it too.
+    /// Whether this notification also reports the incident's opening, which was never sent.
     pub opening_included: bool,
-    /// It is not down by its quorum.
+    /// Whether the failure is below quorum.
     pub quiet: bool,
-    /// What is sent.
+    /// The content of the notification.
     pub notice: Option<Box<Notice>>,
 }
 
-/// How an incident came into a group.
+/// The role of an incident in the group that it joined.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub enum Joined {
-    /// The group is notified through it.
+    /// The group's notifications are sent through this incident.
     Leads,
-    /// The group's notice tells its beginning.
+    /// The group's notification announces this incident.
     Notified,
-    /// So it does, though it asked only for routes that name quiet incidents.
+    /// The group's notification announces this incident, although it only requested a low-priority
+    /// notification.
     Quietly,
-    /// It is only listed there.
+    /// The incident is listed in the group, but not announced.
     Listed,
 }
 
-/// What somebody did to a monitor.
+/// A user's action on a monitor.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub enum Changed {
     Edited,
@@ -78,7 +80,7 @@ pub enum Changed {
 }
 
 impl Changed {
-    /// The word for people.
+    /// Returns the human-readable name of the action.
     pub fn as_str(self) -> &'static str {
         match self {
             Self::Edited => "edited",
@@ -89,22 +91,22 @@ impl Changed {
     }
 }
 
-/// See the module's head.
+/// An event emitted by a committed control plane transaction.
 #[derive(Debug, Clone, PartialEq)]
 pub enum Note {
-    /// Somebody changed a monitor.
+    /// A user changed a monitor.
     Changed {
         monitor: MonitorIndex,
         how: Changed,
     },
     Stored(StoredResult),
-    /// A batch is committed: rows stored, known before, refused.
+    /// A batch was committed. Each of its rows was stored, skipped as a duplicate or rejected.
     Batch {
         agent: AgentIndex,
         lane: Lane,
         number: u64,
         refused: u32,
-        /// Those of the refused rows that checked an older revision of their monitor.
+        /// Number of rejected rows that belong to an outdated monitor revision.
         outdated: u32,
     },
     Verdict {
@@ -122,7 +124,7 @@ pub enum Note {
         row: Box<IncidentRow>,
         reasons: Vec<String>,
     },
-    /// An intent waits, or waits no more and why.
+    /// A notification intent was queued or, if `outcome` is set, completed.
     Intent {
         incident: IncidentId,
         event: i64,
@@ -153,7 +155,7 @@ pub enum Note {
         id: u64,
         cause: Cause,
         lead: IncidentId,
-        /// Below the quorum.
+        /// Whether the group's failures are below quorum.
         quiet: bool,
     },
     GroupJoined {
@@ -162,7 +164,7 @@ pub enum Note {
         how: Joined,
     },
     GroupClosed(u64),
-    /// A transaction did what the store refuses.
+    /// A transaction made a write that the production store would reject.
     Refused(String),
     AgentLost(AgentIndex),
     AgentFound(AgentIndex),

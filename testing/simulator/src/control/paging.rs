@@ -1,4 +1,4 @@
-//! Loads what decisions about notifications depend on.
+//! Loads the input for notification decisions.
 
 use super::database::{Database, IncidentId, IncidentRow};
 use super::incidents::{id_of, number_of, platform_incidents};
@@ -18,13 +18,13 @@ use hyperverge_control_core::time::Timestamp;
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
 
-/// The groups that are not over.
+/// Returns the unresolved groups.
 pub(super) fn open_groups(db: &Database) -> impl Iterator<Item = (u64, &StoredGroup)> {
     let open = db.groups.iter().filter(|(_, group)| group.resolved_at.is_none());
     open.map(|(id, group)| (*id, group))
 }
 
-/// Whether a group has no member whose end is waited for.
+/// Returns `true` if no unresolved member is keeping the group open.
 pub(super) fn is_over(db: &Database, id: u64, group: &StoredGroup) -> bool {
     unresolved(db, id, group).next().is_none()
 }
@@ -42,7 +42,7 @@ pub(super) fn monitor_of(row: &IncidentRow) -> Option<MonitorIndex> {
     (row.subject.0 == SubjectKind::Monitor).then_some(row.subject.1)
 }
 
-/// Everything that waits or is down.
+/// Loads the incidents that are down or have pending notifications, and their related state.
 pub(super) fn snapshot(db: &Database, cast: &Cast, now: Timestamp) -> PagingSnapshot {
     let waiting: BTreeSet<IncidentId> =
         db.unsettled.iter().map(|((incident, _), ())| *incident).collect();
@@ -54,6 +54,7 @@ pub(super) fn snapshot(db: &Database, cast: &Cast, now: Timestamp) -> PagingSnap
         let row = db.incidents.get(id).filter(|it| monitor_of(it).is_some());
         row.is_some_and(|it| it.verdict == Verdict::Down || is_recent(it))
     });
+
     let groups: BTreeMap<GroupId, (StoredGroup, u32)> = open_groups(db)
         .map(|(id, group)| {
             let count = unresolved(db, id, group).count();
@@ -63,6 +64,7 @@ pub(super) fn snapshot(db: &Database, cast: &Cast, now: Timestamp) -> PagingSnap
     let leads = groups.values().map(|(group, _)| number_of(group.lead_incident_id));
     let loaded: BTreeSet<IncidentId> = waiting.iter().copied().chain(down).chain(leads).collect();
     let rows = || loaded.iter().filter_map(|id| Some((*id, db.incidents.get(id)?)));
+
     let intents = db.unsettled.iter().filter_map(|((incident, event), ())| {
         let intent = db.intents.get(&(*incident, *event))?;
         let (kind, due_at, quiet) = (intent.kind, intent.due_at, intent.quiet);
@@ -72,6 +74,7 @@ pub(super) fn snapshot(db: &Database, cast: &Cast, now: Timestamp) -> PagingSnap
             suppression_reason: intent.suppressed.clone(),
         })
     });
+
     let monitors = rows().filter_map(|(id, row)| {
         let monitor = monitor_of(row)?;
         let facts = facts(db, cast, monitor, waiting.contains(&id), now);
@@ -81,12 +84,14 @@ pub(super) fn snapshot(db: &Database, cast: &Cast, now: Timestamp) -> PagingSnap
     let incidents: BTreeMap<ids::IncidentId, Incident> =
         rows().map(|(id, row)| (id_of(id), row.stored(cast, id))).collect();
     add_certificates(cast, &incidents, &mut monitors);
+
     let named: BTreeSet<String> =
         monitors.values().flat_map(|monitor| monitor.spec.depends_on.iter().cloned()).collect();
     let parents = named.into_iter().filter_map(|name| {
         let index = cast.monitors.iter().position(|it| it.name() == name)?;
         Some((name, parent(db, cast, index, now)?))
     });
+
     let alone = |row: &IncidentRow| row.verdict == Verdict::Down && row.regions.len() == 1;
     let waits_alone = waiting.iter().filter_map(|id| db.incidents.get(id)).any(alone);
     PagingSnapshot {
@@ -136,7 +141,8 @@ pub(super) fn facts(
     let revised = db.revisions.get(&(monitor, cast.monitors[monitor].revision));
     MonitorFacts {
         spec: Arc::clone(&cast.monitors[monitor].spec),
-        // Of what waits the vote as it is now: what is stored may have grown old.
+        // Recompute the verdict if a notification is pending, because the stored verdict may be
+        // stale.
         verdict: match waits {
             true => evaluation::watched(db, cast, monitor).present_verdict(now),
             false => stored().unwrap_or(Verdict::Unknown),
@@ -173,16 +179,17 @@ fn last_down(db: &Database, monitor: MonitorIndex) -> Option<LastDown> {
     let of_it = rows.filter(|row| row.subject == (SubjectKind::Monitor, monitor));
     let mut down = of_it.filter(|row| row.verdict == Verdict::Down || row.paged).peekable();
     down.peek()?;
+
     let (mut pages_now, mut open, mut over_at) = (false, false, None);
     for row in down {
         open |= row.resolved_at.is_none();
         pages_now |= row.resolved_at.is_none() && row.verdict == Verdict::Down;
         over_at = over_at.max(row.resolved_at);
     }
-    Some(LastDown { pages_now, over_at: over_at.filter(|_| !open) })
+    Some(LastDown { pages_now, over_at: if open { None } else { over_at } })
 }
 
-/// How many monitors share what the candidates have in common.
+/// Counts the monitors that share each possible common cause of the candidate incidents.
 pub(super) fn count_neighbours(
     db: &Database,
     cast: &Cast,
@@ -194,6 +201,7 @@ pub(super) fn count_neighbours(
     if wanted.is_empty() {
         return BTreeMap::new();
     }
+
     let monitors = || cast.monitors.iter().enumerate();
     let regions = monitors().map(|(index, monitor)| {
         let seats = monitor.seats.iter();
@@ -225,7 +233,7 @@ pub(super) fn recipients(cast: &Cast) -> RecipientResolver {
     }
 }
 
-/// Every receiver accepts its messages at once.
+/// Returns an incident's delivery status. Simulated receivers accept every message immediately.
 fn reception(db: &Database, incident: IncidentId) -> Reception {
     match db.held.range((incident, 0)..=(incident, usize::MAX)).next() {
         Some(_) => Reception::Accepted,
@@ -239,7 +247,7 @@ fn silent_regions(db: &Database, cast: &Cast) -> BTreeSet<String> {
     regions.map(|((_, region), _)| cast.regions[region].name.clone()).collect()
 }
 
-/// What agents and regions were to check that have been offline for minutes.
+/// Returns the monitors affected by each agent or region that has been offline for several minutes.
 pub(super) fn affected(
     db: &Database,
     cast: &Cast,
@@ -251,6 +259,7 @@ pub(super) fn affected(
             && row.scope == Scope::Global
             && row.cause.as_deref() == Some(SILENT)
     });
+
     let of = |(id, row): (IncidentId, &IncidentRow)| {
         let region = row.regions.first().map(|region| region.region.as_str());
         let monitors = cast.monitors.iter().enumerate().map(|(index, monitor)| {

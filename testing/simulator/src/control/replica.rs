@@ -1,45 +1,46 @@
-//! One process of the control plane, and the sessions that it holds.
+//! A control plane replica and its agent sessions.
 
 use super::ingest::Waiting;
 use super::rounds::Task;
 use crate::world::cast::{AgentIndex, MonitorIndex};
 use std::collections::{BTreeMap, BTreeSet, VecDeque};
 
-/// A longer pause between two rounds of liveness means that nobody listened, ms.
+/// Maximum gap between liveness rounds, in milliseconds. After a longer gap, the replica assumes
+/// that it missed heartbeats.
 const PAUSE_MS: i64 = 15_000;
 
-/// One process.
+/// A single control plane process.
 #[derive(Debug)]
 pub struct Replica {
     pub up: bool,
-    /// Rises with each start.
+    /// Incremented on each restart.
     pub epoch: u64,
     pub paused_until: Option<i64>,
     pub(super) queue: VecDeque<Waiting>,
     pub(super) ingesting: bool,
-    /// (first, newest) round of liveness without a pause between.
+    /// Times of the first and latest liveness rounds since the last interruption.
     pub(super) listening: Option<(i64, i64)>,
     pub(super) cursor: Option<MonitorIndex>,
-    /// When agents were compared while nothing else was due.
+    /// When agent trust was last evaluated while the correlator had no other work.
     pub(super) compared: Option<i64>,
-    /// Agents with a session here, by connection.
+    /// The session of each agent connected to this replica.
     pub sessions: BTreeMap<AgentIndex, Session>,
-    /// A round of this task is under way.
+    /// Tasks that are currently running.
     pub(super) busy: Vec<Task>,
-    /// Of those, the ones that somebody woke meanwhile.
+    /// Tasks that were woken while running, and must run again.
     pub(super) woken: Vec<Task>,
 }
 
-/// A session as the gateway knows it.
+/// The gateway's state for an agent session.
 #[derive(Debug, Clone, Default)]
 pub struct Session {
     pub connection: u64,
-    /// The newest set it was sent.
+    /// Version of the latest assignment set sent to the agent.
     pub set_version: i64,
     pub beat: bool,
-    /// Orders of confirmations it was sent.
+    /// IDs of the confirmation orders already sent to the agent.
     pub orders: BTreeSet<u64>,
-    /// Virtual time.
+    /// Virtual time of the last message from the agent.
     pub heard_at: i64,
 }
 
@@ -60,12 +61,12 @@ impl Replica {
         }
     }
 
-    /// Whether it does anything at `now`.
+    /// Returns `true` if the replica is up and not paused at `now`.
     pub fn runs(&self, now: i64) -> bool {
         self.up && self.paused_until.is_none_or(|until| now >= until)
     }
 
-    /// The process ends; its sessions are gone.
+    /// Simulates a crash, dropping all sessions.
     pub fn crash(&mut self) {
         *self = Self { up: false, epoch: self.epoch + 1, ..Self::new() };
     }

@@ -1,4 +1,4 @@
-//! What a group of batches reports, for the monitors that it may change, as
+//! Collects the reports in a group of batches and evaluates the affected monitors. Mirrors
 //! `control-plane/gateway/src/ingest/reports.rs`.
 
 use super::database::Database;
@@ -10,22 +10,23 @@ use hyperverge_control_core::evaluation::RegionReports;
 use hyperverge_control_core::time::Timestamp;
 use std::collections::{BTreeMap, BTreeSet};
 
-/// A monitor at a revision, in a region.
+/// A region, a monitor and the monitor's revision.
 type Question = (RegionIndex, MonitorIndex, i64);
 
-/// What the batches of a group report.
+/// The reports received in one ingest transaction, awaiting evaluation.
 #[derive(Debug, Default)]
 pub struct GroupReports {
     by_question: BTreeMap<Question, Vec<SlotReport>>,
-    /// Where something else than plain success was reported, with the agent that did.
+    /// Maps each region and monitor that reported anything but a routine success to the reporting
+    /// agent.
     eventful: BTreeMap<(RegionIndex, MonitorIndex), AgentIndex>,
-    /// The newest checks before the group; read once.
+    /// The latest checks stored before this transaction. Each entry is loaded only once.
     newest: BTreeMap<Question, Newest>,
     asked: BTreeSet<(RegionIndex, MonitorIndex)>,
 }
 
 impl GroupReports {
-    /// Adds the report of one row, if it can be dated.
+    /// Queues a report for evaluation. `report` is `None` if the result has no reliable timestamp.
     pub(super) fn add(
         &mut self,
         (monitor, region, revision): (MonitorIndex, RegionIndex, i64),
@@ -39,7 +40,8 @@ impl GroupReports {
         self.by_question.entry((region, monitor, revision)).or_default().push(report);
     }
 
-    /// Reads the newest checks of eventful monitors that were not read yet.
+    /// Loads the latest stored check for each monitor with a non-routine report, unless already
+    /// loaded.
     pub(super) fn read_newest(&mut self, db: &Database, region: RegionIndex) {
         for (place, _) in self.eventful.range((region, 0)..=(region, usize::MAX)) {
             if !self.asked.insert(*place) {
@@ -55,8 +57,8 @@ impl GroupReports {
         }
     }
 
-    /// Evaluates the monitors that the reports may have changed, and asks all regions of those
-    /// that began to fail.
+    /// Evaluates the monitors whose state may have changed, and requests confirmation checks for
+    /// those that started failing.
     pub fn correlate(
         mut self,
         db: &mut Database,
@@ -73,6 +75,7 @@ impl GroupReports {
             })
             .map(|(_, monitor, _)| *monitor)
             .collect();
+
         let mut evaluated = Vec::new();
         for monitor in unsteady {
             let reports = self.take(cast, monitor);
@@ -96,7 +99,7 @@ impl GroupReports {
     }
 }
 
-/// Whether steady success of `region` may still change this monitor.
+/// Returns `true` if even a routine success from `region` could change the monitor's state.
 fn is_unsteady(db: &Database, monitor: MonitorIndex, region: RegionIndex) -> bool {
     let state = db.monitor_states.get(&monitor);
     state.is_some_and(|state| !state.is_steady())

@@ -1,4 +1,4 @@
-//! What a replica begins by itself, or because a batch came.
+//! Schedules a replica's periodic tasks and batch ingestion.
 
 use super::ingest::Waiting;
 use super::transaction::Work;
@@ -7,15 +7,15 @@ use crate::world::cast::Cast;
 use hyperverge_agent_core::schedule::Burst;
 use hyperverge_control_core::time::Timestamp;
 
-/// Batches of one transaction.
+/// Maximum number of batches stored in one transaction.
 const GROUP: usize = 64;
-/// Agents are compared no oftener while nothing else is due, ms.
+/// Minimum time between agent trust evaluations while the correlator is idle, in milliseconds.
 const COMPARE_EVERY_MS: i64 = 1_000;
 
-/// What a replica does by itself, and how often.
+/// A periodic task run by each replica.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
 pub enum Task {
-    /// Heartbeats are written, newer sets are sent.
+    /// Stores heartbeats and sends updated assignment sets.
     Rounds,
     Liveness,
     Planner,
@@ -23,10 +23,10 @@ pub enum Task {
 }
 
 impl Task {
-    /// Every task.
+    /// All periodic tasks.
     pub const ALL: [Self; 4] = [Self::Rounds, Self::Liveness, Self::Planner, Self::Correlator];
 
-    /// ms.
+    /// Returns the interval between runs, in milliseconds.
     pub fn period(self) -> i64 {
         match self {
             Self::Rounds | Self::Liveness => 1_000,
@@ -46,20 +46,23 @@ impl Task {
 }
 
 impl Control {
-    /// A round of `task` begins: what it does, if anything.
+    /// Starts an iteration of `task` and returns the work to perform, if any.
     pub fn round(&mut self, replica: usize, task: Task, now: i64) -> Vec<Work> {
-        // Whoever can reach the database says that it listens, whoever holds the lease.
+        // Every replica that can reach the database records that it is listening, even without the
+        // lease.
         if task == Task::Liveness && self.is_reachable(now) {
             let clock = self.clock(now);
             self.replicas[replica].listen(clock);
         }
+
         if task != Task::Rounds && self.replicas[replica].busy.contains(&task) {
-            // Who is woken while it works goes on afterwards.
+            // A task that is woken while running is run again once it finishes.
             if !self.replicas[replica].woken.contains(&task) {
                 self.replicas[replica].woken.push(task);
             }
             return Vec::new();
         }
+
         if !self.decides && matches!(task, Task::Correlator) {
             return Vec::new();
         }
@@ -69,6 +72,7 @@ impl Control {
         if task == Task::Correlator && !self.is_worth_it(replica, now) {
             return Vec::new();
         }
+
         match task {
             Task::Rounds => self.heartbeats(replica),
             _ => {
@@ -78,17 +82,19 @@ impl Control {
         }
     }
 
-    /// Whether a round of the correlator would do anything.
+    /// Returns `true` if the correlator has work to do.
     fn is_worth_it(&mut self, replica: usize, now: i64) -> bool {
         let clock = self.clock(now);
         if correlator::has_work(&self.db, Timestamp::from_millis(clock)) {
             return true;
         }
+
         let compared = &mut self.replicas[replica].compared;
         if !trust::is_suspicious(&self.db) {
             *compared = None;
             return false;
         }
+
         let due = compared.is_none_or(|last| !(last..last + COMPARE_EVERY_MS).contains(&clock));
         if due {
             *compared = Some(clock);
@@ -106,7 +112,7 @@ impl Control {
         if beats.is_empty() { Vec::new() } else { vec![Work::Heartbeats(beats)] }
     }
 
-    /// A batch came; what to begin.
+    /// Queues a received batch and returns the ingest work to start, if any.
     pub fn submit(&mut self, replica: usize, waiting: Waiting) -> Option<Work> {
         self.replicas[replica].queue.push_back(waiting);
         self.next_group(replica)
@@ -117,6 +123,7 @@ impl Control {
         if at.ingesting || at.queue.is_empty() {
             return None;
         }
+
         at.ingesting = true;
         let many = at.queue.len().min(GROUP);
         let mut group: Vec<Waiting> = at.queue.drain(..many).collect();
@@ -124,7 +131,8 @@ impl Control {
         Some(Work::Ingest(group))
     }
 
-    /// Orders for the sessions of a replica that they were not sent yet.
+    /// Returns the confirmation orders not yet sent to the replica's sessions, and marks them as
+    /// sent.
     pub fn new_orders(&mut self, cast: &Cast, replica: usize, now: i64) -> Vec<(u64, Burst)> {
         let clock = self.clock(now);
         let mut new = Vec::new();

@@ -1,26 +1,27 @@
-//! One table of the database, with transactions as the product's have them.
+//! An in-memory table that models the production database's transaction semantics.
 //!
-//! A transaction writes at once and is then rolled back into a [`Redo`], which is
-//! applied when it commits: that lies some ms later, and other transactions may
-//! commit between. What a transaction locked (`FOR UPDATE`, a unique key) nobody else may
-//! have written or locked by then, or it conflicts and is tried again: one of two that
-//! lock the same waits for the other, and reads anew. What it only read may have
-//! changed, as under READ COMMITTED.
+//! A transaction writes immediately and is then rolled back into a [`RedoLog`]. The log is applied
+//! at commit time, a few milliseconds later, so other transactions can commit in between.
+//!
+//! If another transaction has written or locked a row that this transaction locked (with
+//! `FOR UPDATE` or a unique key), the commit fails and is retried. This models waiting for the lock
+//! and then reading the row again. Rows that were only read may change without a conflict, as under
+//! `READ COMMITTED`.
 
 use std::collections::BTreeMap;
 use std::ops::RangeBounds;
 
-/// Rows by key.
+/// An ordered map of rows with transaction support.
 #[derive(Debug)]
 pub struct Table<K, V> {
     rows: BTreeMap<K, V>,
-    /// Versions of rows that were ever locked.
+    /// The version of each row that has ever been locked.
     versions: BTreeMap<K, u64>,
     undo: Vec<(K, Option<V>)>,
     locks: Vec<(K, u64)>,
 }
 
-/// What a transaction does to one table.
+/// A transaction's writes and locks on one table.
 #[derive(Debug)]
 pub struct Redo<K, V> {
     writes: Vec<(K, Option<V>)>,
@@ -39,50 +40,50 @@ impl<K, V> Default for Table<K, V> {
 }
 
 impl<K: Ord + Clone, V> Table<K, V> {
-    /// A row.
+    /// Returns the row for `key` without locking it.
     pub fn get(&self, key: &K) -> Option<&V> {
         self.rows.get(key)
     }
 
-    /// Whether there is such a row.
+    /// Returns `true` if a row exists for `key`.
     pub fn contains(&self, key: &K) -> bool {
         self.rows.contains_key(key)
     }
 
-    /// A row that must not change before the commit.
+    /// Locks and returns a row. The commit fails if another transaction changes the row first.
     pub fn lock(&mut self, key: &K) -> Option<&V> {
         let version = *self.versions.entry(key.clone()).or_insert(0);
         self.locks.push((key.clone(), version));
         self.rows.get(key)
     }
 
-    /// Every row, in the order of keys.
+    /// Iterates over all rows in key order.
     pub fn iter(&self) -> impl DoubleEndedIterator<Item = (&K, &V)> {
         self.rows.iter()
     }
 
-    /// Rows with keys in `range`.
+    /// Iterates over the rows whose keys are in `range`.
     pub fn range(&self, range: impl RangeBounds<K>) -> impl DoubleEndedIterator<Item = (&K, &V)> {
         self.rows.range(range)
     }
 
-    /// How many rows.
+    /// Returns the number of rows.
     pub fn len(&self) -> usize {
         self.rows.len()
     }
 
-    /// Whether there is no row.
+    /// Returns `true` if the table has no rows.
     pub fn is_empty(&self) -> bool {
         self.rows.is_empty()
     }
 
-    /// Writes a row.
+    /// Inserts or replaces a row.
     pub fn put(&mut self, key: K, row: V) {
         let old = self.rows.insert(key.clone(), row);
         self.undo.push((key, old));
     }
 
-    /// Writes a row unless there is one; whether there was none.
+    /// Inserts a row unless the key already exists. Returns `true` if the row was inserted.
     pub fn put_new(&mut self, key: K, row: V) -> bool {
         let new = !self.rows.contains_key(&key);
         if new {
@@ -98,7 +99,7 @@ impl<K: Ord + Clone, V> Table<K, V> {
         }
     }
 
-    /// Takes everything back that was written since the last time.
+    /// Undoes all uncommitted writes and returns them as a redo log.
     pub fn roll_back(&mut self) -> Redo<K, V> {
         let mut writes = Vec::with_capacity(self.undo.len());
         for (key, old) in std::mem::take(&mut self.undo).into_iter().rev() {
@@ -112,12 +113,12 @@ impl<K: Ord + Clone, V> Table<K, V> {
         Redo { writes, locks: std::mem::take(&mut self.locks) }
     }
 
-    /// Whether everything that was locked is as it was.
+    /// Returns `true` if none of the rows locked by `redo` have changed.
     pub fn is_unchanged(&self, redo: &Redo<K, V>) -> bool {
         redo.locks.iter().all(|(key, version)| self.versions.get(key) == Some(version))
     }
 
-    /// Commits.
+    /// Commits the writes in `redo`.
     pub fn apply(&mut self, redo: Redo<K, V>) {
         let locked = redo.locks.iter().map(|(key, _)| key);
         for key in locked.chain(redo.writes.iter().map(|(key, _)| key)) {
@@ -135,7 +136,7 @@ impl<K: Ord + Clone, V> Table<K, V> {
 }
 
 impl<K, V> Redo<K, V> {
-    /// Whether it writes nothing.
+    /// Returns `true` if the log contains no writes.
     pub fn is_empty(&self) -> bool {
         self.writes.is_empty()
     }
@@ -152,6 +153,7 @@ mod tests {
         let first = table.roll_back();
         assert_eq!(table.get(&1), None);
         table.apply(first);
+
         table.put(1, "b");
         table.put(1, "c");
         table.remove(&1);

@@ -1,4 +1,4 @@
-//! One transaction: it decides, and commits later or not at all.
+//! Simulated transactions, which compute their changes up front and commit or fail later.
 
 use super::database::{Database, HeartbeatRow, Transaction};
 use super::ingest::{self, Answer, Waiting};
@@ -10,18 +10,18 @@ use crate::world::cast::{AgentIndex, Cast, MonitorIndex};
 use hyperverge_control_core::liveness::Settings;
 use hyperverge_control_core::time::{TimeDelta, Timestamp};
 
-/// How often ingest tries a transaction that met another.
+/// Maximum number of attempts for a transaction that conflicts with another.
 const ATTEMPTS: u32 = 4;
-/// When a scheduler looks for orders to sign again, ms.
+/// Delay before the scheduler retries signing confirmation orders, in milliseconds.
 const SIGN_AGAIN_MS: i64 = 500;
-/// How often a transaction whose answer was lost was committed all the same.
+/// Probability that a transaction committed even though the database's response was lost.
 const COMMITTED_UNHEARD: f64 = 0.5;
 
-/// What one transaction does.
+/// A unit of work that runs in one transaction.
 #[derive(Debug, Clone)]
 pub enum Work {
     Ingest(Vec<Waiting>),
-    /// (agent, connection) of heartbeats since the last round.
+    /// Stores the heartbeats received since the last round, as `(agent, connection)` pairs.
     Heartbeats(Vec<(AgentIndex, u64)>),
     Liveness {
         fence: i64,
@@ -35,20 +35,20 @@ pub enum Work {
     Correlate {
         fence: i64,
     },
-    /// Orders of confirmations are signed.
+    /// Signs pending confirmation orders.
     Sign,
-    /// A lease is taken or renewed.
+    /// Acquires or renews a task's lease.
     Lease(Task),
 }
 
-/// A transaction on its way.
+/// A transaction that has started but not yet committed.
 #[derive(Debug)]
 pub struct Pending {
     pub replica: usize,
     pub epoch: u64,
-    /// ms until it commits.
+    /// Time until the commit, in milliseconds.
     pub takes: i64,
-    /// Virtual time.
+    /// Virtual time at which the transaction started.
     began: i64,
     work: Work,
     attempt: u32,
@@ -59,21 +59,21 @@ pub struct Pending {
     cursor: Option<MonitorIndex>,
 }
 
-/// What follows from a commit, or from its failure.
+/// The effects of a successful or failed commit.
 #[derive(Debug, Default)]
 pub struct Outcome {
     pub notes: Vec<Note>,
     pub answers: Vec<(AgentIndex, u64, Answer)>,
-    /// To be begun now.
+    /// Follow-up work to start immediately.
     pub next: Vec<Work>,
-    /// Another transaction was faster: to be begun again after so many ms.
+    /// Work to retry after a conflict, with the attempt number and the delay in milliseconds.
     pub again: Option<(Work, u32, i64)>,
-    /// It was committed, and whoever asked for it never heard so.
+    /// Whether the transaction committed but the replica never received the acknowledgement.
     pub unheard: bool,
 }
 
 impl Control {
-    /// Decides, and says when it commits.
+    /// Starts a transaction, computing its changes and how long it takes to commit.
     pub fn begin(
         &mut self,
         cast: &Cast,
@@ -96,6 +96,7 @@ impl Control {
             fence: None,
             cursor: None,
         };
+
         self.decide(cast, &mut pending, Timestamp::from_millis(clock));
         pending.transaction = self.db.roll_back();
         pending
@@ -105,6 +106,7 @@ impl Control {
         let (db, replica, decides) = (&mut self.db, pending.replica, self.decides);
         let holder = (replica, pending.epoch);
         let notes = &mut pending.notes;
+
         match &pending.work {
             Work::Ingest(group) => {
                 let mut reports = GroupReports::default();
@@ -149,10 +151,11 @@ impl Control {
         }
     }
 
-    /// Makes it true, unless another transaction was faster or the database is away.
+    /// Commits a transaction, unless it conflicts with another or the database is unreachable.
     pub fn commit(&mut self, pending: Pending, now: i64) -> Outcome {
         let replica = pending.replica;
         let mut outcome = self.end(pending, now);
+
         let (waits, woken): (Vec<Task>, Vec<Task>) =
             std::mem::take(&mut self.replicas[replica].woken)
                 .into_iter()
@@ -175,6 +178,7 @@ impl Control {
             let notes = if committed { pending.notes } else { Vec::new() };
             return Outcome { notes, unheard: committed, ..failed };
         }
+
         let mut outcome = Outcome { notes: pending.notes, ..Outcome::default() };
         let clock = self.clock(now);
         match work {
@@ -211,8 +215,8 @@ impl Control {
         outcome
     }
 
-    /// The process that asked for it is gone: whether it was committed all the same, and
-    /// what it did then.
+    /// Finishes a transaction whose replica has crashed. The transaction may still commit, in which
+    /// case its events are returned.
     pub fn orphaned(&mut self, pending: Pending, now: i64) -> Vec<Note> {
         let committed = self.is_reachable(now)
             && self.random.chance(COMMITTED_UNHEARD)
@@ -224,7 +228,7 @@ impl Control {
         self.replicas[replica].busy.retain(|busy| *busy != task);
     }
 
-    /// What a round goes on with once it knows whether it holds the lease.
+    /// Returns a task's next work after an attempt to acquire its lease.
     fn leased(&mut self, replica: usize, task: Task, fence: Option<i64>) -> Vec<Work> {
         let Some(fence) = fence else {
             self.idle(replica, task);
@@ -244,8 +248,8 @@ impl Control {
             Work::Ingest(_) if reachable && attempt < ATTEMPTS => {
                 outcome.again = Some((work, attempt + 1, 20));
             }
-            // Who waits for another's lock on the lease reads it anew then, and whose commit
-            // another was faster than is woken at once.
+            // Retry promptly, as production does: a blocked lease query rereads the row, and a
+            // correlator that loses a race is woken immediately.
             Work::Lease(_) | Work::Correlate { .. } if reachable && attempt < ATTEMPTS => {
                 outcome.again = Some((work, attempt + 1, 20));
             }
@@ -255,7 +259,7 @@ impl Control {
                 self.replicas[replica].ingesting = false;
                 outcome.next.extend(self.next_group(replica));
             }
-            // The next round is the retry.
+            // Mark the heartbeats as pending again, so that the next round retries them.
             Work::Heartbeats(beats) => {
                 for (agent, connection) in beats {
                     let session = self.replicas[replica].sessions.get_mut(agent);
@@ -268,7 +272,7 @@ impl Control {
             Work::Liveness { .. } | Work::Stale { .. } => self.idle(replica, Task::Liveness),
             Work::Planner { .. } => self.idle(replica, Task::Planner),
             Work::Correlate { .. } => self.idle(replica, Task::Correlator),
-            // Schedulers look for unsigned orders again and again.
+            // Retry indefinitely, because schedulers keep polling for unsigned orders.
             Work::Sign => outcome.again = Some((work, attempt, SIGN_AGAIN_MS)),
         }
         outcome
@@ -285,7 +289,7 @@ fn busy(waiting: &Waiting) -> Answer {
     })
 }
 
-/// Only the newest session speaks for its agent.
+/// Stores a heartbeat, unless the agent already has a newer session.
 fn heartbeat(db: &mut Database, agent: AgentIndex, connection: u64, now: Timestamp) {
     let known = db.heartbeats.get(&agent).map_or(0, |beat| beat.connection);
     if known <= connection {

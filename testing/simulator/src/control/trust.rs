@@ -1,4 +1,4 @@
-//! Agents that lose or regain their vote: loads the fleet, and writes what the product decides.
+//! Evaluates which agents lose or regain trust, and stores the changes.
 
 use super::database::{Database, Subject};
 use super::incidents::{follow, platform_incidents, subject_id, subject_of};
@@ -14,7 +14,7 @@ use hyperverge_control_core::vantage::{
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
 
-/// Whether the agents have to be compared.
+/// Returns `true` if agent trust needs to be evaluated.
 pub(super) fn is_suspicious(db: &Database) -> bool {
     let mut failing: BTreeMap<AgentIndex, usize> = BTreeMap::new();
     for (place, _) in db.region_states.iter().filter(|(_, row)| row.failures > 0) {
@@ -27,11 +27,12 @@ pub(super) fn is_suspicious(db: &Database) -> bool {
         || platform_incidents(db).any(|(_, cause)| cause.is_some_and(|it| it == DISTRUSTED))
 }
 
-/// Compares them and writes what follows.
+/// Compares the agents' results and stores any changes in trust.
 pub(super) fn judge(db: &mut Database, cast: &Cast, notes: &mut Vec<Note>, now: Timestamp) {
     let mut fleet = fleet(db, cast);
     fleet.networks = networks(cast);
     let changes = decide(&fleet, now);
+
     let index_of = |id: &String| cast.agents.iter().position(|agent| agent.name == *id);
     for agent in changes.plan.lose.iter().filter_map(index_of) {
         db.distrusted.put(agent, now);
@@ -45,6 +46,7 @@ pub(super) fn judge(db: &mut Database, cast: &Cast, notes: &mut Vec<Note>, now: 
         db.distrusted.remove(&agent);
         notes.push(Note::VoteRegained(agent));
     }
+
     let monitor_of = |id: &MonitorId| cast.monitor_by_id.get(id).copied();
     for monitor in changes.regained_monitors().iter().filter_map(monitor_of) {
         for region in &cast.monitors[monitor].seats {
@@ -55,6 +57,7 @@ pub(super) fn judge(db: &mut Database, cast: &Cast, notes: &mut Vec<Note>, now: 
             }
         }
     }
+
     for fault in &changes.plan.open {
         if let Some(subject) = subject_of(cast, fault.subject, &fault.id) {
             follow(
@@ -71,14 +74,16 @@ pub(super) fn judge(db: &mut Database, cast: &Cast, notes: &mut Vec<Note>, now: 
         let name = crate::report::subject_name(cast, subject);
         follow(db, subject, |open| Some(changes.close((*kind, id), &name, open?, now)), notes, now);
     }
-    // A vote that counts differently may change verdicts.
+
+    // Re-evaluate the affected monitors, because gaining or losing a vote can change their
+    // verdicts.
     let affected: BTreeSet<MonitorIndex> = changes.affected.iter().filter_map(monitor_of).collect();
     for monitor in affected {
         evaluation::evaluate(db, cast, monitor, &[], notes, now);
     }
 }
 
-/// Every agent, and what it checks.
+/// Loads all agents and their assignments.
 pub(super) fn fleet(db: &Database, cast: &Cast) -> FleetSnapshot {
     let agents = cast.agents.iter().enumerate().map(|(index, agent)| AgentTrust {
         id: agent.name.clone(),
@@ -108,6 +113,7 @@ pub(super) fn fleet(db: &Database, cast: &Cast) -> FleetSnapshot {
     let incident = |(subject, cause): (Subject, Option<&String>)| {
         (subject.0, subject_id(cast, subject), cause.cloned())
     };
+
     FleetSnapshot {
         agents: agents.collect(),
         regions: cast.regions.iter().map(|region| (region.id, region.name.clone())).collect(),

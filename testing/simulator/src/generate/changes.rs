@@ -1,12 +1,13 @@
-//! Edits, pauses and deletions in a scenario that is made up.
+//! Generates random monitor edits, pauses and deletions.
 
 use super::{CALM, LONGEST, STORM, name_of};
 use crate::random::Random;
 use serde_json::{Value, json};
 
-/// The changes of a scenario. Each monitor has at most one kind of them.
+/// Generates a scenario's monitor changes, with at most one kind of change per monitor.
 pub(super) fn changes(monitors: &[Value], regions: &[String], random: &mut Random) -> Vec<Value> {
-    // Half of the scenarios have none, because changed monitors are not checked for detection times.
+    // Leave half of the scenarios without changes, because detection times aren't verified for
+    // changed monitors.
     let share = if random.chance(0.5) { 0.4 } else { 0.0 };
     let mut changes = Vec::new();
     for (index, monitor) in monitors.iter().enumerate() {
@@ -14,7 +15,7 @@ pub(super) fn changes(monitors: &[Value], regions: &[String], random: &mut Rando
         let change = |at: i64, key: &str, value: Value| json!({ "at": format!("{at}s"), "monitors": [name], key: value });
         let at = random.between(CALM, CALM + STORM);
         match random.between(0, 4) {
-            // Others may depend on the first monitor.
+            // Never delete the first monitor, because other monitors may depend on it.
             0 if index > 0 => changes.push(change(at, "delete", json!(true))),
             0 | 1 => {
                 let resumed = at + random.between(1, LONGEST);
@@ -27,7 +28,7 @@ pub(super) fn changes(monitors: &[Value], regions: &[String], random: &mut Rando
     changes
 }
 
-/// Fields that differ from the monitor's own.
+/// Returns a random edit whose values differ from the monitor's current settings.
 fn edit(monitor: &Value, regions: &[String], random: &mut Random) -> Value {
     match random.between(0, 2) {
         0 if monitor["regions"] != json!(["*"]) => json!({ "regions": ["*"] }),

@@ -1,9 +1,10 @@
-//! Scenarios made up by a seed: small fleets, odd policies, several faults at once, and changes.
+//! Generates random scenarios from a seed, with small fleets, unusual policies, overlapping faults
+//! and monitor changes.
 //!
-//! What a promise needs is kept: agents' own faults stay within one region, since with
-//! a quorum of broken agents nobody can know better. Some fleets have so many monitors
-//! that the caps of confirmations are reached; most targets share neither site nor network, so
-//! that an agent at fault can be known.
+//! The scenarios satisfy the preconditions of HyperVerge's guarantees. Agent faults are confined to
+//! one region, because a quorum of faulty agents is indistinguishable from an outage. Most targets
+//! share neither a site nor a network, so that a faulty agent can be identified. Some scenarios
+//! have enough monitors to reach the confirmation limits.
 
 mod changes;
 mod pick;
@@ -17,15 +18,15 @@ use serde_json::{Value, json};
 
 pub use shrink::shrink;
 
-/// Before it, everything is assigned and well, s.
+/// Length of the initial fault-free period in which monitors are assigned, in seconds.
 const CALM: i64 = 180;
-/// In it, faults begin, s.
+/// Length of the period in which faults can start, in seconds.
 const STORM: i64 = 360;
-/// The longest fault, s.
+/// Maximum duration of a fault, in seconds.
 const LONGEST: i64 = 240;
 const LONGEST_PARTIAL: i64 = 1_500;
 
-/// The scenario of `seed`.
+/// Generates the scenario for `seed`.
 pub fn scenario(seed: u64) -> Result<Scenario, Unreadable> {
     let mut random = Random::new(seed, Stream::Scenarios);
     let regions: Vec<Value> = (0..random.between(2, 5)).map(|at| region(at, &mut random)).collect();
@@ -36,6 +37,7 @@ pub fn scenario(seed: u64) -> Result<Scenario, Unreadable> {
     let replicas = if random.chance(0.4) { 2 } else { 1 };
     let names: Vec<String> = regions.iter().filter_map(name_of).collect();
     let whom: Vec<String> = monitors.iter().filter_map(name_of).collect();
+
     let mut faults = Vec::new();
     for _ in 0..random.between(1, 5) {
         let fault = fault(&names, &whom, replicas, &mut random);
@@ -48,6 +50,7 @@ pub fn scenario(seed: u64) -> Result<Scenario, Unreadable> {
     faults.extend(partial(seed, &whom));
     let faults: Vec<Value> =
         faults.iter().filter_map(|fault| serde_json::to_value(fault).ok()).collect();
+
     let file = json!({
         "name": format!("seed-{seed}"),
         "seed": seed,
@@ -69,7 +72,8 @@ pub fn scenario(seed: u64) -> Result<Scenario, Unreadable> {
     read(&text, "generated")
 }
 
-/// For one seed in ten, a share of one monitor's requests fails for long enough to be a rate.
+/// For one seed in ten, returns a fault that fails a fraction of a monitor's requests for long
+/// enough to be detected as a failure rate.
 fn partial(seed: u64, monitors: &[String]) -> Option<Fault> {
     let mut random = Random::new(!seed, Stream::Scenarios);
     let name = random.one(monitors).filter(|_| random.chance(0.1))?.clone();
@@ -80,7 +84,7 @@ fn partial(seed: u64, monitors: &[String]) -> Option<Fault> {
     Some(fault)
 }
 
-/// Quiet incidents notify somebody now and then.
+/// Randomly returns either no routes or routes that match low-priority incidents.
 fn routes(random: &mut Random) -> Value {
     if random.chance(0.6) {
         return json!([]);
@@ -91,7 +95,7 @@ fn routes(random: &mut Random) -> Value {
     ])
 }
 
-/// Some notices are suppressed for a while.
+/// Occasionally returns a maintenance window, so that some notifications are suppressed.
 fn windows(monitors: &[String], random: &mut Random) -> Value {
     let Some(name) = random.one(monitors).filter(|_| random.chance(0.2)).cloned() else {
         return json!([]);
@@ -109,7 +113,7 @@ fn name_of(value: &Value) -> Option<String> {
     value.get("name")?.as_str().map(str::to_owned)
 }
 
-/// Whether it makes an agent see failures that are not there.
+/// Returns `true` if the fault makes an agent report failures for healthy targets.
 fn is_own_sight(kind: FaultKind) -> bool {
     matches!(kind, FaultKind::AgentDns | FaultKind::AgentEgress)
 }
@@ -139,13 +143,14 @@ const KINDS: [FaultKind; 21] = [
 ];
 
 fn fault(regions: &[String], monitors: &[String], replicas: i64, random: &mut Random) -> Fault {
-    // Targets fail more often than we do.
+    // Favour target faults, because targets fail more often than HyperVerge's components.
     let targets = random.chance(0.5);
     let kinds: Vec<FaultKind> =
         KINDS.into_iter().filter(|kind| (kind.side() == Side::Target) == targets).collect();
     let kind = random.one(&kinds).copied().unwrap_or(FaultKind::Refuse);
     let span = |seconds: i64| Span::from_secs(seconds.unsigned_abs());
     let one = |of: &[String], random: &mut Random| random.one(of).cloned().into_iter().collect();
+
     let mut fault = Fault::new(kind, span(random.between(CALM, CALM + STORM)));
     if !kind.is_moment() {
         fault.lasts = Some(span(random.between(3, LONGEST)));
@@ -171,7 +176,7 @@ fn fault(regions: &[String], monitors: &[String], replicas: i64, random: &mut Ra
     fault
 }
 
-/// What each kind must be given.
+/// Sets random values for the parameters that the fault's kind requires.
 fn details(fault: &mut Fault, random: &mut Random) {
     let mut ms = |least, most| Span::from_millis(random.between(least, most).unsigned_abs());
     match fault.kind {
@@ -182,8 +187,8 @@ fn details(fault: &mut Fault, random: &mut Random) {
         FaultKind::LinkDelay => fault.delay = Some(ms(100, 4_000)),
         FaultKind::LinkLoss => fault.loss = Some(0.3),
         FaultKind::AgentClock | FaultKind::ControlClock => {
-            // Nothing is news before it is as late again as it was: a step back must be over
-            // before what it held up can settle.
+            // Limit backward steps. No result counts as new until the clock has caught up, and that
+            // must happen in time for the run to settle.
             let back = if fault.kind == FaultKind::AgentClock { 3_600_000 } else { 120_000 };
             let (ahead, by) = (ms(1_000, 3_600_000), ms(1_000, back));
             fault.by = Some(if random.chance(0.5) { ahead.to_string() } else { format!("-{by}") });

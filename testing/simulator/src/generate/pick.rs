@@ -1,9 +1,9 @@
-//! One region and one monitor of a scenario that is made up.
+//! Generates the regions and monitors of a random scenario.
 
 use crate::random::Random;
 use serde_json::{Value, json};
 
-/// The `at`th region.
+/// Generates the region with the given index.
 pub(super) fn region(at: i64, random: &mut Random) -> Value {
     json!({
         "name": format!("region-{}", at + 1),
@@ -14,7 +14,8 @@ pub(super) fn region(at: i64, random: &mut Random) -> Value {
     })
 }
 
-/// The `at`th monitor; `alone`: one vote may be a quorum.
+/// Generates the monitor with the given index. If `allow_single_vote` is set, its quorum may be a
+/// single region.
 pub(super) fn monitor(at: i64, regions: usize, alone: bool, random: &mut Random) -> Value {
     let interval = random.one(&[10, 15, 20, 30, 60]).copied().unwrap_or(30);
     let timeout = random.one(&[1, 3, 5, 10]).copied().unwrap_or(5).min(interval);
@@ -23,6 +24,7 @@ pub(super) fn monitor(at: i64, regions: usize, alone: bool, random: &mut Random)
     let (host, address) = target(at, random);
     let named: Vec<String> = (1..regions).map(|region| format!("region-{region}")).collect();
     let seats = if all_regions { regions } else { named.len() };
+
     let mut monitor = json!({
         "name": format!("monitor-{}", at + 1),
         "target": format!("{scheme}://{host}/{at}"),
@@ -45,8 +47,10 @@ pub(super) fn monitor(at: i64, regions: usize, alone: bool, random: &mut Random)
     monitor
 }
 
-/// A host and, where it is given, its address: a site and a network of its own for most,
-/// as an agent at fault can only be known by targets that have nothing in common.
+/// Generates a host name and an optional IP address.
+///
+/// Most targets get their own site and network, because a faulty agent can only be identified from
+/// failures of unrelated targets.
 fn target(at: i64, random: &mut Random) -> (String, Option<String>) {
     match random.between(0, 9) {
         0 => (format!("host-{}.shared.example", random.between(1, 3)), None),

@@ -1,12 +1,12 @@
-//! A failing scenario, made as small as it still fails.
+//! Shrinks a failing scenario to a minimal reproduction.
 
 use crate::command::simulate;
 use crate::scenario::{File, Scenario, read};
 
-/// Runs that one scenario may cost.
+/// Maximum number of simulations to run while shrinking a scenario.
 const RUNS: usize = 60;
 
-/// The smallest scenario found that breaks the same invariant.
+/// Returns the smallest scenario found that violates the same invariant.
 pub fn shrink(scenario: &Scenario, seed: u64) -> Scenario {
     let Some(broken) = breaks(scenario, seed) else { return scenario.clone() };
     let mut smallest = scenario.clone();
@@ -25,7 +25,7 @@ pub fn shrink(scenario: &Scenario, seed: u64) -> Scenario {
     }
 }
 
-/// What it breaks first, without the numbers and names.
+/// Returns the scenario's first violation, with numbers and generated names removed.
 fn breaks(scenario: &Scenario, seed: u64) -> Option<String> {
     let first = simulate(scenario, seed).violations.into_iter().next()?;
     let words = first.split_whitespace();
@@ -33,7 +33,8 @@ fn breaks(scenario: &Scenario, seed: u64) -> Option<String> {
     Some(words.filter(plain).collect::<Vec<_>>().join(" "))
 }
 
-/// Everything that is one step smaller.
+/// Returns every variant of `file` with one fault, change or monitor removed, or with a single
+/// replica.
 fn candidates(file: &File) -> Vec<File> {
     let mut smaller = Vec::new();
     for index in 0..file.faults.len() {

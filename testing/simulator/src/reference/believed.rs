@@ -1,5 +1,5 @@
-//! Whom to believe: an agent that fails what others see well is itself at fault, is known
-//! to be soon, and nobody else is.
+//! Checks that an agent that fails healthy targets is distrusted promptly, and that no healthy
+//! agent is blamed.
 
 use super::At;
 use super::observed::{Observed, is_distrusted};
@@ -11,25 +11,26 @@ use crate::world::truth::Extent;
 use hyperverge_control_core::incident::EventKind;
 use hyperverge_control_core::subject::SubjectKind;
 
-/// How soon it is known that an agent is at fault, once it could be, ms: the others say how far
-/// they are complete every ten seconds at least, and what failed before as it truly did takes
-/// another look to differ from that.
+/// Maximum time to distrust a faulty agent once the evidence exists, in milliseconds.
+///
+/// Other agents report their watermarks at least every 10 seconds, and a target that really was
+/// failing needs another check before the results diverge.
 const PATIENCE_MS: i64 = 30_000;
-/// What was wrong with an agent may be over for so long when we notice, ms.
+/// Maximum time between the end of an agent's fault and its detection, in milliseconds.
 const LOOKBACK_MS: i64 = 180_000;
-/// How long a step of our clock confuses who saw what first, ms.
+/// How long the order of results is unreliable after a control plane clock step, in milliseconds.
 const STEP_MS: i64 = 300_000;
-/// How close the times lie at which that is looked at, ms.
+/// Interval at which the ground truth is sampled within the lookback window, in milliseconds.
 const SAMPLE_MS: usize = 1_000;
 
-/// See the module's head.
+/// Checks the control plane's decisions about agent trust.
 #[derive(Debug)]
 pub(super) struct Believed {
-    /// Since when each agent could be known to be at fault.
+    /// For each agent, the time at which its fault became detectable.
     since: Vec<Option<i64>>,
-    /// Agents may see failures that are not there.
+    /// Whether any fault in the scenario makes agents report false failures.
     may_err: bool,
-    /// Agents that were known in time.
+    /// Number of faulty agents that were detected in time.
     pub(super) known: u64,
 }
 
@@ -43,29 +44,34 @@ impl Believed {
         }
     }
 
-    /// Whether the agent was known to be at fault for long enough to lose its vote.
+    /// Returns `true` if the agent's fault has been detectable for long enough that it must have
+    /// lost its vote.
     pub(super) fn is_known(&self, at: &At<'_>, agent: AgentIndex) -> bool {
         self.since[agent].is_some_and(|since| at.now - since > PATIENCE_MS)
     }
 
-    /// Time passes; `ours`: the control plane was not there to see it.
+    /// Checks that faulty agents are distrusted in time. The deadline is reset while the control
+    /// plane is unavailable.
     pub(super) fn tick(&mut self, at: &At<'_>, observed: &Observed, ours: bool) -> Vec<String> {
         let mut broken = Vec::new();
         if !self.may_err {
             return broken;
         }
+
         for agent in 0..self.since.len() {
             let distrusted = at.control.db.distrusted.get(&agent).is_some();
             let alone = observed.fails_alone(at, agent);
-            // Who is not there looks at nothing that could speak against it.
+            // An unreachable agent delivers no results that could expose its fault.
             let mute = at.truth.of_agent(agent, at.now).any(|extent| is_mute(extent.kind));
             if ours || mute || alone < ENOUGH || distrusted {
                 self.known += u64::from(distrusted && self.since[agent].is_some());
                 self.since[agent] = None;
                 continue;
             }
+
             let since = *self.since[agent].get_or_insert(at.now);
-            // Once for each time, as it is looked at every second.
+            // This runs once per second, so a one-second window reports each violation exactly
+            // once.
             if (PATIENCE_MS..PATIENCE_MS + 1_000).contains(&(at.now - since)) {
                 let name = &at.cast.agents[agent].name;
                 broken.push(format!(
@@ -76,14 +82,14 @@ impl Believed {
         broken
     }
 
-    /// What is wrong with an incident about the fleet.
+    /// Returns a violation if an agent or region incident opens without a matching fault.
     pub(super) fn incident(
         at: &At<'_>,
         subject: Subject,
         kind: EventKind,
         row: &IncidentRow,
     ) -> Option<String> {
-        // Before and after are not told apart where our clock was set since.
+        // Skip the check after a recent clock step, because the order of events is unreliable.
         let stepped = |extent: &Extent| {
             extent.kind == FaultKind::ControlClock
                 && (0..=STEP_MS).contains(&(at.now - extent.from))
@@ -91,6 +97,7 @@ impl Believed {
         if kind != EventKind::Opened || at.truth.extents.iter().any(stepped) {
             return None;
         }
+
         let (agents, name): (Vec<AgentIndex>, &str) = match subject {
             (
                 SubjectKind::Monitor
@@ -108,6 +115,7 @@ impl Believed {
                 (at.cast.agents_of(region).collect(), &at.cast.regions[region].name)
             }
         };
+
         let from = at.now - LOOKBACK_MS;
         let cause = row.cause.as_deref().unwrap_or_default();
         let justifies = |kind| match cause {
@@ -123,12 +131,12 @@ impl Believed {
     }
 }
 
-/// Whether it makes an agent see failures that are not there.
+/// Returns `true` if the fault makes an agent report failures for healthy targets.
 pub(super) fn is_of_sight(kind: FaultKind) -> bool {
     matches!(kind, FaultKind::AgentDns | FaultKind::AgentEgress)
 }
 
-/// Whether it keeps an agent from being heard.
+/// Returns `true` if the fault can prevent an agent's messages from reaching the control plane.
 pub(super) fn is_mute(kind: FaultKind) -> bool {
     matches!(
         kind,
@@ -140,9 +148,11 @@ pub(super) fn is_mute(kind: FaultKind) -> bool {
     )
 }
 
-/// Whether so many unrelated targets truly fail in this region and in few others, at some
-/// time of late, that nobody can tell that from a fault of the region's agents, or fail only
-/// now and then.
+/// Returns `true` if recent target failures are indistinguishable from a fault in the region's
+/// agents.
+///
+/// This happens when enough unrelated targets really fail in this region, and they either fail in
+/// few other regions or fail only intermittently.
 fn looks_like_it(at: &At<'_>, region: RegionIndex) -> bool {
     let from = at.now - LOOKBACK_MS;
     let in_part = |monitor: &usize| at.truth.fails_in_part(*monitor, region, from, at.now);
@@ -151,7 +161,7 @@ fn looks_like_it(at: &At<'_>, region: RegionIndex) -> bool {
         let here = all.clone().filter(|monitor| {
             let fails = |region: usize| at.truth.fails_within(*monitor, region, then, then + 1);
             let watched = &at.cast.monitors[*monitor];
-            // Who is at fault itself is no witness.
+            // Distrusted agents don't count as witnesses.
             let heard = |other: &usize| *other != region && !is_distrusted(at, *monitor, *other);
             let others = watched.seats.iter().copied().filter(heard);
             let in_part_there = |other| at.truth.fails_in_part(*monitor, other, from, at.now);

@@ -1,9 +1,9 @@
-//! What is clean is found in time, notified in time, and seen to be over in time.
+//! Checks that isolated faults are detected, notified and resolved in time.
 //!
-//! A fault is clean where it hits every request, lasts long enough to be found by the
-//! slowest way, and nothing else is on. It is judged *tightly* where a confirmation may confirm
-//! it, and *slowly*, by the ordinary slots, where the policy or a cap keeps it from being
-//! confirmed; the rest is *skipped*.
+//! A fault is *isolated* if it affects every request, lasts long enough for the slowest detection
+//! path, and overlaps no other fault. The fast deadline applies if confirmation checks can run. If
+//! the policy or a limit prevents them, the slow deadline for scheduled checks applies. All other
+//! faults are skipped.
 
 use super::At;
 use super::notices::Notices;
@@ -17,42 +17,46 @@ use hyperverge_control_core::paging::GROUP_UPDATE_MS;
 use serde::Serialize;
 use std::collections::BTreeMap;
 
-/// For what is not a check: messages, transactions, batches that are filled, ms.
+/// Allowance for message delivery, transactions and batching, in milliseconds.
 const SLACK_MS: i64 = 4_000;
-/// Between two checks of a confirmation, ms.
+/// Interval between the checks in a confirmation round, in milliseconds.
 const BETWEEN_MS: i64 = 1_000;
-/// From a verdict to its page, beside the group wait, ms.
+/// Maximum delay between a verdict and its alert, excluding the group wait, in milliseconds.
 const NOTIFYING_MS: i64 = 3_000;
-/// So long a page waits for what else the only region of a monitor sees, ms.
+/// How long an alert for a single-region monitor waits for that region's other results, in
+/// milliseconds.
 const ONLY_REGION_MS: i64 = 30_000;
-/// Transactions on that way at most, those that met others counted.
+/// Maximum number of transactions between a verdict and its alert, including retries after
+/// conflicts.
 pub(super) const TRANSACTIONS: i64 = 10;
-/// A run that has been up for so long has assigned everything, ms.
+/// Time from the start of a run until all monitors are assigned, in milliseconds.
 const STARTED_MS: i64 = 150_000;
-/// What was wrong with us may be felt for so long afterwards, ms.
+/// How long a fault in HyperVerge's infrastructure can have effects after it ends, in milliseconds.
 const AFTERMATH_MS: i64 = 300_000;
 
-/// How many clean faults were judged, each monitor for itself.
+/// Counts the cases that the reference model checked. Faults are counted once per affected monitor.
 #[derive(Debug, Clone, Copy, Default, PartialEq, Eq, Serialize)]
 pub struct Judged {
     pub tightly: u64,
     pub slowly: u64,
     pub skipped: u64,
-    /// Of these, those that had to be notified, and those whose end had to be seen.
+    /// Number of checked faults that required a notification.
     #[serde(rename = "told")]
     pub notified: u64,
+    /// Number of checked faults whose recovery had to be detected.
     pub recovered: u64,
-    /// Agents that had to lose their vote and did, and silent regions with their incident.
+    /// Number of faulty agents that were correctly distrusted.
     pub agents: u64,
+    /// Number of offline regions that correctly had an incident.
     pub regions: u64,
-    /// Comparisons of a verdict with what arrived.
+    /// Number of times a verdict was compared with the received results.
     pub verdicts: u64,
-    /// Outages that history had to show.
+    /// Number of outages that had to appear in the verdict history.
     pub outages: u64,
 }
 
 impl Judged {
-    /// Adds another run's.
+    /// Adds the counts from another run.
     pub fn add(&mut self, other: &Self) {
         self.tightly += other.tightly;
         self.slowly += other.slowly;
@@ -66,23 +70,23 @@ impl Judged {
     }
 }
 
-/// How verdicts went.
+/// Records verdict changes and checks them against their deadlines.
 #[derive(Debug)]
 pub(super) struct Course {
     settles: bool,
     duration: i64,
     turns: BTreeMap<MonitorIndex, Vec<(i64, Verdict)>>,
-    /// When a cap or the policy kept a confirmation from being asked for.
+    /// Times at which a limit or the policy prevented a confirmation round, by monitor.
     unconfirmed: BTreeMap<MonitorIndex, Vec<i64>>,
-    /// Trouble that is no target's.
+    /// Start and end times of agent, link and control plane faults.
     ours: Vec<(i64, i64)>,
-    /// Of it, what keeps the control plane from judging.
+    /// Start and end times of faults that stop the control plane from evaluating monitors.
     control: Vec<(i64, i64)>,
 }
 
 impl Course {
     pub(super) fn new(scenario: &Scenario) -> Self {
-        // Nothing may follow from an agent's wall clock.
+        // Agent clock faults are excluded, because nothing may depend on an agent's wall clock.
         let of_ours = |fault: &&crate::scenario::Fault| {
             fault.kind.side() != Side::Target && fault.kind != FaultKind::AgentClock
         };
@@ -106,10 +110,10 @@ impl Course {
         self.turns.entry(monitor).or_default().push((now, to));
     }
 
-    /// A confirmation was not asked for.
+    /// Records that a confirmation round was skipped.
     pub(super) fn kept(&mut self, monitor: MonitorIndex, why: SkipReason, now: i64) {
         let slower = match why {
-            // Another confirmation answers, or there is nothing to confirm.
+            // Either another round covers the failure, or there is nothing to confirm.
             SkipReason::Active
             | SkipReason::Asked
             | SkipReason::AlreadyDown
@@ -121,25 +125,25 @@ impl Course {
         }
     }
 
-    /// Whether something of ours may be felt between `from` and `until`.
+    /// Returns `true` if an infrastructure fault may have effects between `from` and `until`.
     pub(super) fn is_ours(&self, from: i64, until: i64) -> bool {
         self.ours.iter().any(|(began, end)| *began < until && *end > from - AFTERMATH_MS)
     }
 
-    /// Whether the control plane was away, or not long enough back to judge silence.
+    /// Returns `true` if the control plane is unavailable, or recovered at most `grace_ms` ago.
     pub(super) fn control_is_away(&self, now: i64, aftermath: i64) -> bool {
         self.control.iter().any(|(began, end)| (*began..=*end + aftermath).contains(&now))
     }
 
-    /// Nobody can tell it from the fault of the agents that see it: too many unrelated
-    /// targets fail where few of a monitor's regions are.
+    /// Returns `true` if a target fault is indistinguishable from an agent fault, because many
+    /// unrelated targets fail in at most half of the monitor's regions.
     pub(super) fn is_ambiguous(&self, at: &At<'_>, extent: &Extent, monitor: MonitorIndex) -> bool {
         let seats = &at.cast.monitors[monitor].seats;
         let hit = seats.iter().filter(|region| extent.regions.contains(region)).count();
         2 * hit <= seats.len() && unrelated(at.cast, &extent.monitors) >= ENOUGH
     }
 
-    /// Judges every clean fault, with its notifications.
+    /// Checks the detection, notification and recovery of every isolated fault.
     pub(super) fn judge(&self, at: &At<'_>, notified: &Notices) -> (Judged, Vec<String>) {
         let (mut judged, mut broken) = (Judged::default(), Vec::new());
         for extent in &at.truth.extents {
@@ -169,17 +173,19 @@ impl Course {
         if hit < watched.needed {
             return Vec::new();
         }
-        // By which policy it had to be found is not known of what somebody changed.
+        // Skip monitors that were changed, because it is unclear which policy's deadline applies.
         if watched.changed_at.is_some() || !self.is_clean(at, extent, monitor) {
             judged.skipped += 1;
             return Vec::new();
         }
+
         let name = watched.name();
         let turns = self.turns.get(&monitor).map(Vec::as_slice).unwrap_or_default();
         let found = turns.iter().find(|(when, to)| *when >= extent.from && *to == Verdict::Down);
         let Some((found, _)) = found else {
             return vec![format!("{name} hurt from {} ms and was never down", extent.from)];
         };
+
         let kept = self.unconfirmed.get(&monitor).map(Vec::as_slice).unwrap_or_default();
         let confirmed = watched.monitor.spec.policy.confirm
             && !kept.iter().any(|when| (extent.from..=*found).contains(when));
@@ -190,6 +196,7 @@ impl Course {
             judged.slowly += 1;
             slowest(watched)
         };
+
         let mut broken = Vec::new();
         if found - extent.from > bound {
             broken.push(format!(
@@ -198,6 +205,7 @@ impl Course {
                 found - extent.from
             ));
         }
+
         let mut due =
             found + at.cast.group_wait + NOTIFYING_MS + TRANSACTIONS * at.cast.transaction;
         if notified.tells_of_others(due) {
@@ -216,7 +224,7 @@ impl Course {
         broken
     }
 
-    /// Nothing else is on, and it lasts long enough.
+    /// Returns `true` if the fault overlaps no other fault and lasts long enough to be detected.
     fn is_clean(&self, at: &At<'_>, extent: &Extent, monitor: MonitorIndex) -> bool {
         let watched = &at.cast.monitors[monitor];
         let slowly = slowest(watched);
@@ -233,7 +241,7 @@ impl Course {
             && !self.is_ambiguous(at, extent, monitor)
     }
 
-    /// What is wrong with how the end was seen.
+    /// Returns a violation if the monitor did not recover in time after the fault ended.
     fn recovery(
         &self,
         at: &At<'_>,
@@ -251,9 +259,10 @@ impl Course {
         if mixed || by > self.duration || self.is_ours(extent.from, by) {
             return None;
         }
+
         judged.recovered += 1;
         let last = turns.iter().rfind(|(when, _)| *when <= by).map(|(_, verdict)| *verdict);
-        // Without the votes of agents that something else makes doubtful, nobody may know.
+        // `Unknown` is acceptable if another fault may have caused agents to lose their votes.
         let doubtful = || {
             let mut near = at.truth.extents.iter().filter(|it| it.fault != extent.fault);
             near.any(|it| {
@@ -271,7 +280,8 @@ impl Course {
     }
 }
 
-/// A window, a silence or a parent may keep it from being notified.
+/// Returns `true` if a maintenance window, silence or parent monitor may suppress the monitor's
+/// alerts.
 pub(super) fn is_suppressed(at: &At<'_>, monitor: MonitorIndex) -> bool {
     let spec = &at.cast.monitors[monitor].monitor.spec;
     let mut matchers = at.cast.suppressions.iter().map(|it| &it.matchers);
@@ -282,14 +292,14 @@ pub(super) fn is_suppressed(at: &At<'_>, monitor: MonitorIndex) -> bool {
         })
 }
 
-/// By the ordinary slots alone.
+/// Returns the maximum detection time using only scheduled checks.
 pub(super) fn slowest(watched: &CastMonitor) -> i64 {
     let checks = i64::from(watched.thresholds.fail_after);
     checks * watched.interval + (checks + 1) * watched.timeout + SLACK_MS
 }
 
-/// With a confirmation: until the first region that fails looks, what that check takes, and then
-/// `fail_after` checks.
+/// Returns the maximum detection time with confirmation checks: the wait for the first failing
+/// check, its duration, and `fail_after` further checks.
 fn quickest(at: &At<'_>, monitor: MonitorIndex, extent: &Extent) -> i64 {
     let watched = &at.cast.monitors[monitor];
     let checks = i64::from(watched.thresholds.fail_after);
@@ -303,14 +313,15 @@ fn quickest(at: &At<'_>, monitor: MonitorIndex, extent: &Extent) -> i64 {
         + SLACK_MS
 }
 
-/// The interval divided by the regions where it fails in all of them; else the longest time
-/// in which none of those that fail looks.
+/// Returns the longest gap between checks from failing regions. If all regions fail, this is the
+/// interval divided by the number of regions.
 fn until_somebody_looks(at: &At<'_>, monitor: MonitorIndex, extent: &Extent) -> i64 {
     let watched = &at.cast.monitors[monitor];
     let failing = watched.seats.iter().filter(|region| extent.regions.contains(region));
     if failing.clone().count() == watched.seats.len() {
         return watched.interval / i64::try_from(watched.seats.len()).unwrap_or(1).max(1) + 1;
     }
+
     let current = &at.control.db.current;
     let anchor = |region: &usize| {
         let row = current.get(&(monitor, *region))?;

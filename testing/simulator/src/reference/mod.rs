@@ -1,27 +1,26 @@
-//! A plain statement of what must be true, beside the product's decisions.
+//! An independent reference model that checks HyperVerge's decisions against a set of invariants.
 //!
-//! It knows what targets truly did, what agents truly saw and when that reached
-//! the control plane, and counts for itself: nothing in here calls the product's
-//! correlation, incidents or notices. Safety is judged whenever something is
-//! committed, liveness once faults have stopped and there was time to settle.
+//! The model knows how targets really behaved, what agents observed, and when the results reached
+//! the control plane. It does its own counting, and never calls the production correlation,
+//! incident or notification code. Safety properties are checked on every commit. Liveness
+//! properties are checked once the faults have ended and the system has had time to settle.
 //!
-//! | file | says |
+//! | Module | Invariant |
 //! |---|---|
-//! | `observed` | what a quorum is, recounted from what was observed |
-//! | `verdicts` | a verdict is what was observed, at any time |
-//! | `course` | clean faults are found, notified and seen to be over in time |
-//! | `notices` | who was notified of what, and of its end |
-//! | `promises` | what people are to hear of, and how often |
-//! | `rates` | a share of failing checks is not up, and nothing else has a rate |
-//! | `believed` | an agent at fault is known, and nobody else is blamed |
-//! | `silence` | silence is neither up nor down, and ours is nobody's outage |
-//! | `results` | acknowledged is stored, once |
-//! | `uptime` | history has the true down time |
-//! | `settled` | it all ends |
+//! | `observed` | Quorums match a recount of the check results |
+//! | `verdicts` | Verdicts always agree with the check results |
+//! | `timeliness` | Isolated faults are detected, notified and resolved in time |
+//! | `notices` | Every recipient of an alert is notified of its resolution |
+//! | `guarantees` | Required alerts are sent, and not too often |
+//! | `rates` | Partial failures, and nothing else, are detected as failure rates |
+//! | `trust` | Faulty agents are identified, and healthy agents are never blamed |
+//! | `silence` | Missing data is neither up nor down, and never a target's outage |
+//! | `results` | Acknowledged results are stored exactly once |
+//! | `uptime` | Verdict history matches the true downtime |
+//! | `settled` | Everything resolves once the faults end |
 //!
-//! To add an invariant: a method in the file it belongs to, called from
-//! [`Reference::note`], [`Reference::tick`] or [`Reference::finish`]; and a case in
-//! `tests.rs` that breaks it.
+//! To add an invariant, write a method in the relevant module, call it from [`Reference::note`],
+//! [`Reference::tick`] or [`Reference::finish`], and add a test to `tests.rs` that violates it.
 
 mod believed;
 mod course;
@@ -59,16 +58,16 @@ use verdicts::Verdicts;
 
 pub use course::Judged;
 
-/// How long after our own absence, or a step of our clock, a vote may still rest on it, ms:
-/// the grace, a lease.
+/// How long votes may still be affected after a control plane outage or clock step, in
+/// milliseconds. Covers the grace period and a lease expiry.
 const AFTERMATH_MS: i64 = 120_000;
 
-/// See the module's head.
+/// Checks all invariants over the course of a simulation.
 #[derive(Debug)]
 pub struct Reference {
-    /// What was broken, each with its time.
+    /// Timestamped descriptions of the invariant violations found so far.
     pub violations: Vec<String>,
-    /// What was judged; complete when the run is over.
+    /// How many cases each invariant covered. Only complete after the run has finished.
     pub judged: Judged,
     observed: Observed,
     notices: Notices,
@@ -78,29 +77,32 @@ pub struct Reference {
     verdicts: Verdicts,
     course: Course,
     promises: Promises,
-    /// The database's clock is set in this scenario: ages mean little.
+    /// Whether the scenario steps the database clock, which makes the ages of results unreliable.
     clock_is_set: bool,
-    /// From when until when looks are dated earlier than those before them.
+    /// Periods after a backward clock step, in which new checks can have earlier timestamps than
+    /// old ones.
     set_back: Vec<(i64, i64)>,
 }
 
-/// What an invariant is judged with.
+/// The simulation state that invariants are checked against.
 pub(crate) struct At<'a> {
     pub(crate) cast: &'a Cast,
     pub(crate) truth: &'a Truth,
     pub(crate) control: &'a Control,
-    /// Virtual time, ms.
+    /// Current virtual time, in milliseconds.
     pub(crate) now: i64,
 }
 
-/// Whether somebody changed the monitor so lately that what was seen before may still count.
+/// Returns `true` if the monitor was changed so recently that results from before the change may
+/// still count.
 fn was_changed_lately(at: &At<'_>, monitor: MonitorIndex) -> bool {
     let watched = &at.cast.monitors[monitor];
     watched.changed_at.is_some_and(|then| at.now - then < AFTERMATH_MS + slowest(watched))
 }
 
-/// The fewest regions that may have a vote, and their quorum. Once a region has checked the target,
-/// those that never did need not count.
+/// Returns the minimum number of voting regions and the corresponding quorum.
+///
+/// Once any region has checked the target, regions that never have may be excluded from the vote.
 fn fewest_votes(at: &At<'_>, monitor: MonitorIndex) -> (usize, usize) {
     let watched = &at.cast.monitors[monitor];
     let has_checked = |region: &&usize| at.control.db.able.contains(&(monitor, **region));
@@ -115,15 +117,16 @@ fn fewest_votes(at: &At<'_>, monitor: MonitorIndex) -> (usize, usize) {
 }
 
 impl Reference {
-    /// A model of a world in which nothing happened yet.
+    /// Creates the model for a simulation that has not started yet.
     pub fn new(scenario: &Scenario, cast: &Cast) -> Self {
         let mut faults = scenario.faults.iter();
         let steps = scenario.faults.iter().filter(|it| it.kind == FaultKind::ControlClock);
         let steps = steps.filter_map(|fault| Some((ms(fault.at), fault.step()?)));
         let steps: Vec<(i64, i64)> = steps.filter(|(_, by)| *by < 0).collect();
-        // Slots of that time come again, however many steps it was set back in.
+        // The clock repeats a period as long as all backward steps combined.
         let again: i64 = steps.iter().map(|(_, by)| -by).sum();
         let set_back = steps.iter().map(|(at, _)| (*at, at + again + AFTERMATH_MS));
+
         Self {
             set_back: set_back.collect(),
             violations: Vec::new(),
@@ -140,7 +143,7 @@ impl Reference {
         }
     }
 
-    /// Something was committed.
+    /// Checks the invariants affected by a committed event.
     pub(crate) fn note(&mut self, at: &At<'_>, note: &Note) {
         let mut broken = Vec::new();
         match note {
@@ -158,7 +161,7 @@ impl Reference {
                 self.notices.turned(*monitor, *to, at.now);
                 self.promises.turned(*monitor, *to, at.now);
                 match to {
-                    // A paused control plane commits what it decided before its pause.
+                    // A paused control plane may commit a decision that it made before the pause.
                     Verdict::Down if from == to && self.course.control_is_away(at.now, 0) => {}
                     Verdict::Down => {
                         broken.extend(self.no_quorum(at, *monitor, "is down"));
@@ -199,8 +202,8 @@ impl Reference {
         self.violated(at.now, broken);
     }
 
-    /// What is wrong with a page that tells these beginnings: each monitor has a quorum, or
-    /// had one while its incident was open.
+    /// Checks that each announced incident's monitor has a quorum, or had one while the incident
+    /// was open.
     fn notified_without_quorum(&self, at: &At<'_>, begins: &[IncidentId]) -> Vec<String> {
         let (now, once) = self.notices.should_have_quorum(begins);
         let mut broken: Vec<String> =
@@ -215,11 +218,12 @@ impl Reference {
         broken
     }
 
-    /// A second passed.
+    /// Runs the periodic checks. Called once per simulated second.
     pub(crate) fn tick(&mut self, at: &At<'_>) {
         if self.clock_is_set {
             return;
         }
+
         let ours = self.course.control_is_away(at.now, AFTERMATH_MS);
         let mut broken = self.believed.tick(at, &self.observed, ours);
         let seen = (&self.observed, &mut self.silence, &self.course);
@@ -231,12 +235,13 @@ impl Reference {
         self.violated(at.now, broken);
     }
 
-    /// Whether the clock was set back lately. This model cannot know then which checks are newest.
+    /// Returns `true` if the clock was recently set back, in which case the model can't tell which
+    /// checks are the latest.
     fn is_set_back(&self, at: &At<'_>) -> bool {
         self.set_back.iter().any(|(from, until)| (*from..*until).contains(&at.now))
     }
 
-    /// What is wrong where a monitor is down or paged without a quorum.
+    /// Returns a violation if the monitor is down or alerted without a quorum.
     fn no_quorum(&self, at: &At<'_>, monitor: usize, what: &str) -> Option<String> {
         if self.is_set_back(at) || was_changed_lately(at, monitor) || rates::has_rate(at, monitor) {
             return None;
@@ -246,7 +251,8 @@ impl Reference {
             .map(|why| format!("{} {what} {why}", at.cast.monitors[monitor].name()))
     }
 
-    /// What is wrong where a monitor turns down with regions that see it well again.
+    /// Returns a violation if a monitor goes down on the votes of regions whose latest check
+    /// succeeded.
     fn no_present_quorum(&self, at: &At<'_>, monitor: MonitorIndex) -> Option<String> {
         let watched = &at.cast.monitors[monitor];
         let found = self.observed.present_votes(at, monitor, Age::Any).len();
@@ -258,7 +264,7 @@ impl Reference {
         })
     }
 
-    /// An agent learned that a batch is stored.
+    /// Checks a batch for which its agent has just received an acknowledgement.
     pub(crate) fn acknowledged(
         &mut self,
         at: &At<'_>,
@@ -270,13 +276,14 @@ impl Reference {
         self.violated(at.now, broken);
     }
 
-    /// The run is over.
+    /// Runs the final checks at the end of the simulation.
     pub(crate) fn finish(&mut self, at: &At<'_>, waiting: &[(AgentIndex, usize)]) {
         let mut broken = Vec::new();
         if self.course.had_time_to_settle() && !rates::any_may_last(at) {
             broken.extend(settled::is_settled(at, waiting));
             broken.extend(self.notices.all_resolved(at));
         }
+
         let (judged, late) = self.course.judge(at, &self.notices);
         self.judged = Judged {
             agents: self.believed.known,
@@ -288,7 +295,8 @@ impl Reference {
         self.violated(at.now, broken);
     }
 
-    /// Compares the history of the whole run with the truth, unless our clock was set.
+    /// Compares the run's verdict history with the ground truth. Skipped if the scenario steps the
+    /// database clock.
     pub(crate) fn compare_history(&mut self, at: &At<'_>) {
         if !self.clock_is_set {
             let (outages, broken) = uptime::compare_all(at);

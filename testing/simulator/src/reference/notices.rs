@@ -1,5 +1,5 @@
-//! Incidents and notifications: one incident for a subject besides a warning, one end for each beginning, and
-//! no storm about something that flaps.
+//! Checks incidents and notifications. A subject has at most one open incident besides a warning,
+//! each alert is resolved exactly once, and flapping causes no alert storm.
 
 use super::At;
 use crate::control::database::{IncidentId, Subject};
@@ -14,66 +14,68 @@ use hyperverge_protocol::monitor::Flap;
 use std::collections::{BTreeMap, BTreeSet};
 use std::time::Duration;
 
-/// A notice follows its turn so late at most, beside the group wait, ms.
+/// Maximum delay between a verdict change and its notification, excluding the group wait, in
+/// milliseconds.
 const NOTIFYING_MS: i64 = 5_000;
 
-/// How often an incident that is not down by its quorum can begin for people: it gets worse.
+/// Maximum number of times a below-quorum incident can be announced as it gets worse.
 const GETS_WORSE: usize = 4;
 
-/// How often each channel was notified.
+/// Notification counts for one incident, keyed by channel.
 #[derive(Debug, Default)]
 struct NotifiedIncident {
     opened: BTreeMap<usize, usize>,
     quietly: BTreeMap<usize, usize>,
     resolved: BTreeMap<usize, usize>,
-    /// Those that heard of it by the notice of its group.
+    /// Channels that were notified through the incident's group.
     with_group: BTreeSet<usize>,
 }
 
-/// What is known of an incident.
+/// An incident as tracked by the reference model.
 #[derive(Debug, Clone, Copy)]
 struct Known {
     subject: Subject,
     opened_at: i64,
     resolved_at: Option<i64>,
-    /// When its beginning was notified with a quorum.
+    /// When the incident was announced as an outage with a quorum.
     began: Option<i64>,
 }
 
-/// See the module's head.
+/// Checks the lifecycle of incidents and their notifications.
 #[derive(Debug, Default)]
 pub(super) struct Notices {
-    /// The oldest first.
+    /// Each subject's open incidents, oldest first.
     open: BTreeMap<Subject, Vec<IncidentId>>,
     incidents: BTreeMap<IncidentId, Known>,
     of_monitor: BTreeMap<MonitorIndex, Vec<IncidentId>>,
-    /// By the incident through which it was notified: a group's is its lead.
+    /// Notification counts by incident. A group's notifications are counted under its lead
+    /// incident.
     notified: BTreeMap<IncidentId, NotifiedIncident>,
-    /// When people were notified of a monitor, by its own incident or a group's, by our clock.
+    /// Control plane times of the notifications about each monitor, including group notifications.
     times: BTreeMap<MonitorIndex, Vec<i64>>,
-    /// Since when each monitor is not down.
+    /// When each monitor last stopped being down.
     up_since: BTreeMap<MonitorIndex, i64>,
-    /// Monitors that were not down for a while since people were notified of them.
+    /// Monitors that have recovered at least once since their last notification.
     returning: BTreeSet<MonitorIndex>,
-    /// When people were notified that something is down.
+    /// Times at which outage alerts were sent.
     down_at: Vec<i64>,
 }
 
 impl Notices {
-    /// A verdict changed.
+    /// Records a verdict change.
     pub(super) fn turned(&mut self, monitor: MonitorIndex, to: Verdict, now: i64) {
         if matches!(to, Verdict::Up | Verdict::Degraded) {
             self.returning.insert(monitor);
         }
         match to {
             Verdict::Up | Verdict::Degraded => _ = self.up_since.entry(monitor).or_insert(now),
-            // Silence makes nothing worse.
+            // Missing data doesn't interrupt a healthy period.
             Verdict::Unknown => {}
             Verdict::Down => _ = self.up_since.remove(&monitor),
         }
     }
 
-    /// An incident changed.
+    /// Records an incident event and returns the violation it causes, if any.
     pub(super) fn incident(
         &mut self,
         at: &At<'_>,
@@ -92,6 +94,7 @@ impl Notices {
                 if subject.0 == SubjectKind::Monitor && !at.cast.monitors[subject.1].spec.enabled {
                     return Some(format!("{} has an incident and is paused", name()));
                 }
+
                 let open = self.open.entry(subject).or_default();
                 let other = open
                     .last()
@@ -116,8 +119,8 @@ impl Notices {
         }
     }
 
-    /// A notice goes out. Gives what is wrong, and the incidents of which it says to
-    /// people who are paged that they began.
+    /// Records a sent notification. Returns any violations, and the incidents that it announces as
+    /// outages.
     pub(super) fn notified(
         &mut self,
         at: &At<'_>,
@@ -137,7 +140,8 @@ impl Notices {
             sent.channels.iter().for_each(|channel| *of.opened.entry(*channel).or_default() += 1);
         }
         if sent.kind == NoticeKind::Widened {
-            // A route may name it only now: that is where it begins for those.
+            // A route may only match after the scope escalates, so count this as the opening alert
+            // for its channels.
             for channel in sent.channels.iter().filter(|it| !of.quietly.contains_key(it)) {
                 of.opened.entry(*channel).or_insert(1);
             }
@@ -148,18 +152,21 @@ impl Notices {
                 of.with_group.extend(&sent.channels);
             }
         }
+
         if sent.quiet {
             return (Vec::new(), Vec::new());
         }
         if sent.kind != NoticeKind::Resolved {
             self.down_at.push(at.now);
         }
-        // What makes a group around one that was notified before is a turn of the others only.
+
+        // When a group forms around an already announced incident, only the new members count as
+        // state changes.
         let comes = sent.kind == NoticeKind::Widened && !sent.begins.contains(&sent.incident);
         for member in if comes { &sent.begins } else { &sent.members } {
             if let Some(Known { subject: (SubjectKind::Monitor, monitor), .. }) =
                 self.incidents.get(member)
-                // That more regions see it is no turn.
+                // Spreading to more regions doesn't count as a state change.
                 && (self.returning.remove(monitor)
                     || sent.kind != NoticeKind::Widened
                     || (sent.begins.contains(member) && *member != sent.incident))
@@ -167,16 +174,18 @@ impl Notices {
                 self.times.entry(*monitor).or_default().push(at.control.clock(at.now));
             }
         }
+
         let opens = sent.kind == NoticeKind::Opened || sent.opening_included;
-        // A newcomer is notified through the lead, and began when it joined.
+        // New members are notified through the lead, and were already marked as announced when they
+        // joined.
         let own = opens && sent.begins.contains(&sent.incident);
         let broken = own.then(|| self.begins(at, sent.incident)).flatten();
         let says = opens || sent.kind == NoticeKind::Widened;
         (broken.into_iter().collect(), if says { sent.begins.clone() } else { Vec::new() })
     }
 
-    /// An incident came into a group. Gives what is wrong, and the incident if its
-    /// beginning is sent to people who are paged.
+    /// Records that an incident joined a group. Returns any violation, and the incident's ID if it
+    /// is announced as an outage.
     pub(super) fn joined(
         &mut self,
         at: &At<'_>,
@@ -191,15 +200,15 @@ impl Notices {
         (self.begins(at, incident), Some(incident))
     }
 
-    /// Its beginning is notified with a quorum; what is wrong if it was before.
+    /// Marks an incident as announced, and returns a violation if it already was.
     fn begins(&mut self, at: &At<'_>, incident: IncidentId) -> Option<String> {
         let known = self.incidents.get_mut(&incident)?;
         let before = known.began.replace(at.now);
         before.map(|before| format!("the beginning of #{incident} was told at {before} ms already"))
     }
 
-    /// Of these incidents, monitors that should have a quorum now, and those that should
-    /// have had one since a time, as they are over.
+    /// Returns the monitors of the open incidents, which must have a quorum now, and the monitors
+    /// of the resolved incidents, which must have had one since the returned opening time.
     pub(super) fn should_have_quorum(
         &self,
         begins: &[IncidentId],
@@ -215,13 +224,14 @@ impl Notices {
         (now, once)
     }
 
-    /// Whether people were notified that something is down in the minute before `due`: what belongs
-    /// to that is notified when the minute is over.
+    /// Returns `true` if an outage alert was sent in the minute before `deadline`. Related
+    /// incidents are delayed until that minute has passed.
     pub(super) fn tells_of_others(&self, due: i64) -> bool {
         self.down_at.iter().any(|at| (due - GROUP_UPDATE_MS.as_millis()..=due).contains(at))
     }
 
-    /// Whether people were notified by `due` of the incident in which the monitor was down at `at`.
+    /// Returns `true` if the monitor's incident that was open at `down_at` was announced by
+    /// `deadline`.
     pub(super) fn began_loudly(&self, monitor: MonitorIndex, at: i64, due: i64) -> bool {
         let ids = self.of_monitor.get(&monitor).map(Vec::as_slice).unwrap_or_default();
         let mut then = ids.iter().filter_map(|id| self.incidents.get(id)).filter(|known| {
@@ -230,22 +240,25 @@ impl Notices {
         then.any(|known| known.began.is_some_and(|began| began <= due))
     }
 
-    /// What is wrong with an end after so many notices that it flaps: it ends when it has
-    /// been well for as long as its policy says.
+    /// Returns a violation if a flapping monitor's incident resolved before the monitor had been
+    /// healthy for the policy's settle time.
     fn ended_too_soon(&self, at: &At<'_>, monitor: MonitorIndex) -> Option<String> {
         let watched = &at.cast.monitors[monitor];
         if watched.changed_at == Some(at.now) {
             return None;
         }
+
         let Flap { changes, within, settle } = watched.monitor.spec.policy.flap;
         let ms = |span: Duration| i64::try_from(span.as_millis()).unwrap_or(i64::MAX);
         let late = at.cast.group_wait + NOTIFYING_MS;
         let times = self.times.get(&monitor)?;
         let clock = at.control.clock(at.now);
-        // What is in the future was notified before the clock was set back.
+        // Ignore notifications with future timestamps, which were sent before the clock was set
+        // back.
         let age = |time: &i64| clock - time;
         let recent = times.iter().filter(|time| (0..=ms(within.0) - late).contains(&age(time)));
         let recent = recent.count();
+
         let flaps = changes > 0 && recent > changes as usize;
         let well = self.up_since.get(&monitor).map_or(0, |since| at.now - since);
         (flaps && well < ms(settle.0) - 1_000).then(|| {
@@ -254,7 +267,7 @@ impl Notices {
         })
     }
 
-    /// Each recipient of a beginning gets its end once.
+    /// Checks that every channel that received an alert also received exactly one resolution.
     pub(super) fn all_resolved(&self, at: &At<'_>) -> Vec<String> {
         let mut broken = Vec::new();
         for (incident, notified) in &self.notified {
@@ -280,7 +293,7 @@ impl Notices {
     }
 }
 
-/// Whether the incident `new` is an outage, and `old` a warning that people know.
+/// Returns `true` if `new` is an outage and `old` is a warning that users were notified of.
 fn is_outage_in_warning(at: &At<'_>, old: IncidentId, new: IncidentId) -> bool {
     let row = |id| at.control.db.incidents.get(&id);
     row(old).is_some_and(|old| old.stays_warning && !old.paged)

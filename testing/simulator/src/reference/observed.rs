@@ -1,4 +1,4 @@
-//! What was really observed, and when it was known: a quorum, counted by hand.
+//! Recounts region votes and quorums from the results that reached the control plane.
 
 use super::believed::Believed;
 use super::related::unrelated;
@@ -8,39 +8,41 @@ use crate::world::cast::{AgentIndex, Cast, MonitorIndex, RegionIndex};
 use hyperverge_control_core::time::TimeDelta;
 use hyperverge_protocol::outcome::Outcome;
 
-/// What is older than this when it comes is history, ms.
+/// Age on arrival, in milliseconds, beyond which a result only affects history.
 const HISTORY_MS: i64 = 600_000;
-/// A vote may have grown a little old since it was counted, ms.
+/// Allowance for a vote ageing after it was counted, in milliseconds.
 const SLACK_MS: i64 = 10_000;
-/// How far an agent's idea of our clock may be off, ms.
+/// Maximum error in an agent's estimate of control plane time, in milliseconds.
 const CLOCK_MS: i64 = 500;
-/// What was seen so far ahead of our clock was dated before that was set back, ms.
+/// A timestamp more than this many milliseconds in the future must predate a backward clock step.
 const AHEAD_MS: i64 = 10_000;
-/// An answer to a confirmation may be so much younger than the failure that asked for it, ms.
+/// Maximum delay between a failure and the confirmation check that it triggers, in milliseconds.
 const ANSWER_MS: i64 = 2_000;
-/// What was looked at so lately says how the world is now, ms.
+/// Maximum age of a result that still reflects the target's current state, in milliseconds.
 const LATELY_MS: i64 = 15_000;
 
-/// What one region saw of one monitor, as far as it was known in time.
+/// The state of one monitor in one region, derived from the results that arrived in time.
 #[derive(Debug, Clone, Copy, Default)]
 struct Sightings {
-    /// Failures, successes, and what says nothing about the target, in a row.
+    /// Number of consecutive failures.
     failures: u32,
+    /// Number of consecutive successes.
     successes: u32,
+    /// Number of consecutive results that say nothing about the target.
     voteless: u32,
     down: bool,
-    /// Control-plane time of the newest that says something about the target, and who saw it.
+    /// Control plane time of the latest conclusive result, which was reported by `agent`.
     newest: Option<i64>,
     agent: AgentIndex,
-    /// The newest slot whose own check was counted: earlier ones are history by then.
+    /// The latest slot whose scheduled check was counted. Results for earlier slots are ignored.
     slot: Option<i64>,
-    /// The first of the failures or successes that are in a row now.
+    /// Start time of the current streak of failures or successes.
     since: Option<i64>,
-    /// The newest of any kind.
+    /// Time of the latest result of any kind.
     newest_at: Option<i64>,
-    /// The newest that is not a failure of the target.
+    /// Time of the latest result that was not a target failure.
     other_at: Option<i64>,
-    /// The target truly failed in at least one failure of this streak.
+    /// Whether the target was really failing for at least one check in the current streak.
     honest: bool,
 }
 
@@ -49,8 +51,8 @@ impl Sightings {
         self.newest.is_some_and(|newest| now - newest <= stale_after)
     }
 
-    /// Whether it saw how the target was while `own` failed there: it fails too, or was
-    /// well by then and has looked since.
+    /// Returns `true` if this region observed the target during `suspect`'s failures: it is failing
+    /// too, or was healthy by then and has checked since.
     fn witnesses(&self, own: &Self) -> bool {
         let looked_since = self.newest >= own.since;
         let well_by_then =
@@ -58,8 +60,11 @@ impl Sightings {
         self.failures > 0 || (looked_since && well_by_then)
     }
 
-    /// Something that started before `newest`, which was counted: it ran beside that. A failure is in a row with those after it unless something else
-    /// started after it; anything else parts those after it from those before.
+    /// Records a check that started before, and overlapped with, the check already counted at
+    /// `latest`.
+    ///
+    /// A failure extends the streak unless a non-failure started after it. Any other result splits
+    /// the streak.
     fn comes_late(&mut self, at: &At<'_>, seen: &StoredResult, fails: bool, newest: i64) {
         if self.other_at.is_some_and(|other| seen.started_at <= other) {
             return;
@@ -74,7 +79,7 @@ impl Sightings {
         }
     }
 
-    /// One more failure in a row.
+    /// Extends the failure streak.
     fn fail(&mut self, at: &At<'_>, seen: &StoredResult) {
         (self.successes, self.voteless) = (0, 0);
         if self.failures == 0 {
@@ -82,6 +87,7 @@ impl Sightings {
         }
         self.failures += 1;
         self.down |= self.failures >= at.cast.monitors[seen.monitor].thresholds.fail_after;
+
         let then = |time: i64| time - at.control.clock(0);
         let (from, until) = (then(seen.started_at), then(seen.ended_at));
         let (monitor, region) = (seen.monitor, seen.region);
@@ -89,19 +95,20 @@ impl Sightings {
     }
 }
 
-/// How old the votes may be that are counted.
+/// The maximum age of the votes to count.
 #[derive(Debug, Clone, Copy)]
 pub(super) enum Age {
     Any,
-    /// As old as the policy allows, and so much older (or younger), ms.
+    /// The policy's staleness limit plus this many milliseconds, which may be negative.
     Within(i64),
 }
 
-/// See the module's head.
+/// Tracks each region's view of each monitor.
 #[derive(Debug)]
 pub(super) struct Observed {
+    /// Indexed by monitor and then by region.
     by_place: Vec<Vec<Sightings>>,
-    /// When each monitor last had its quorum, virtual time.
+    /// Virtual time at which each monitor last had a quorum of failing regions.
     quorum_at: Vec<Option<i64>>,
 }
 
@@ -113,12 +120,12 @@ impl Observed {
         }
     }
 
-    /// The monitor is another from now on: its slots are counted anew.
+    /// Resets a monitor's state after a change, because the new revision has its own slots.
     pub(super) fn changed(&mut self, monitor: MonitorIndex) {
         self.by_place[monitor].fill(Sightings::default());
     }
 
-    /// An observation reached the control plane.
+    /// Records a result that has reached the control plane.
     pub(super) fn arrived(&mut self, at: &At<'_>, seen: &StoredResult) {
         if seen.revision != at.cast.monitors[seen.monitor].revision {
             return;
@@ -142,8 +149,10 @@ impl Observed {
         if !seen.dated || clock - seen.started_at > HISTORY_MS {
             return;
         }
+
         let fails = seen.outcome == Outcome::Fail && seen.reason != "agent_fault";
-        // What was counted by a clock that was set back since has no place in an order.
+        // Discard state from before a backward clock step, because it can't be ordered against new
+        // results.
         if place.newest_at.is_some_and(|newest| newest - clock > AHEAD_MS) {
             *place = Sightings::default();
         }
@@ -153,6 +162,7 @@ impl Observed {
             }
             place.slot = Some(seen.slot);
         }
+
         let policy = &at.cast.monitors[seen.monitor].thresholds;
         if let Some(newest) = place.newest_at.filter(|newest| seen.started_at <= *newest) {
             if newest - seen.started_at <= policy.stale_after_ms.as_millis() {
@@ -160,6 +170,7 @@ impl Observed {
             }
             return;
         }
+
         let before = place.newest_at.replace(seen.started_at);
         let gap = place.newest.map_or(0, |newest| seen.started_at - newest);
         if gap > policy.stale_after_ms.as_millis() {
@@ -170,10 +181,12 @@ impl Observed {
         if !fails {
             place.other_at = Some(seen.started_at);
         }
+
         match seen.outcome {
             Outcome::Ok | Outcome::Degraded => {
                 (place.failures, place.voteless) = (0, 0);
-                // An agent's success is no word on what its predecessor saw.
+                // Restart the streak when the agent changes, because its success says nothing about
+                // its predecessor's results.
                 if place.successes == 0 || place.agent != seen.agent {
                     place.since = Some(seen.started_at);
                 }
@@ -192,7 +205,7 @@ impl Observed {
         (place.newest, place.agent) = (Some(seen.started_at), seen.agent);
     }
 
-    /// An agent is believed again: what it saw before is held against nobody.
+    /// Discards an agent's earlier failures when it regains trust.
     pub(super) fn forgiven(&mut self, at: &At<'_>, agent: AgentIndex) {
         let region = at.cast.agents[agent].region;
         for monitor in 0..self.by_place.len() {
@@ -205,7 +218,7 @@ impl Observed {
         }
     }
 
-    /// The regions that say that it is down, by their newest check, and are believed.
+    /// Returns the trusted regions that vote down and whose latest check did not succeed.
     pub(super) fn present_votes(
         &self,
         at: &At<'_>,
@@ -216,7 +229,7 @@ impl Observed {
         self.votes(at, monitor, age).into_iter().filter(fails).collect()
     }
 
-    /// The regions that say that it is down and are believed.
+    /// Returns the trusted regions that vote down.
     pub(super) fn votes(&self, at: &At<'_>, monitor: MonitorIndex, age: Age) -> Vec<RegionIndex> {
         let watched = &at.cast.monitors[monitor];
         let clock = at.control.clock(at.now);
@@ -233,7 +246,8 @@ impl Observed {
         watched.seats.iter().filter(votes).copied().collect()
     }
 
-    /// Whether the region's vote is that of who watches it now and was heard to the end.
+    /// Returns `true` if the region's vote comes from the currently assigned agent, and that agent
+    /// has no backlog.
     pub(super) fn is_current(&self, at: &At<'_>, monitor: MonitorIndex, region: usize) -> bool {
         let place = &self.by_place[monitor][region];
         let db = &at.control.db;
@@ -250,12 +264,12 @@ impl Observed {
         })
     }
 
-    /// When it last had its quorum.
+    /// Returns the virtual time at which the monitor last had a quorum.
     pub(super) fn had_quorum_at(&self, monitor: MonitorIndex) -> Option<i64> {
         self.quorum_at[monitor]
     }
 
-    /// Why too few regions say that it is down, if that is so.
+    /// Explains why the monitor lacks a valid quorum, or returns `None` if it has one.
     pub(super) fn no_quorum(
         &self,
         at: &At<'_>,
@@ -270,6 +284,7 @@ impl Observed {
         if found < needed {
             return Some(format!("with {found} fresh votes of the {needed} it needs"));
         }
+
         let places = || down.iter().map(|region| &self.by_place[monitor][*region]);
         let honest = places().filter(|place| place.honest).count();
         let unknown = places().filter(|it| !it.honest && !believed.is_known(at, it.agent)).count();
@@ -281,10 +296,11 @@ impl Observed {
         })
     }
 
-    /// How many unrelated targets an agent fails that others saw well meanwhile, where that is most
-    /// of what it looks at and the others see little else fail; 0 else. What as many fail as make
-    /// its monitor down is not failed alone, whoever of them is at fault: where two regions are
-    /// that many, a broken one and one where it truly fails look the same.
+    /// Counts the unrelated targets that fail for `agent` while other regions see them as healthy.
+    ///
+    /// Returns 0 unless these are most of the agent's targets and the other regions see few
+    /// failures. Monitors with a quorum of failing regions are excluded, whatever the cause: with a
+    /// quorum of two, a faulty region and a region with a real failure look the same.
     pub(super) fn fails_alone(&self, at: &At<'_>, agent: AgentIndex) -> usize {
         let clock = at.control.clock(at.now);
         let region = at.cast.agents[agent].region;
@@ -303,6 +319,7 @@ impl Observed {
             let lately = others.iter().filter(|place| place.is_fresh(LATELY_MS, clock));
             others_looked += lately.clone().count();
             others_failed += lately.filter(|place| place.failures > 0).count();
+
             let own = &places[region];
             let fails =
                 |place: &Sightings| place.failures > 0 && place.is_fresh(stale.as_millis(), clock);
@@ -312,6 +329,7 @@ impl Observed {
             if !looks || !watched.seats.contains(&region) || others.is_empty() {
                 continue;
             }
+
             compared += 1;
             let witnesses: Vec<_> = others.iter().filter(|other| other.witnesses(own)).collect();
             let failing = witnesses.iter().filter(|place| place.failures > 0).count();
@@ -320,12 +338,13 @@ impl Observed {
                 alone.push(monitor);
             }
         }
+
         let most = alone.len() * 3 >= compared * 2 && others_failed * 3 <= others_looked;
         if most && others_looked > 0 { unrelated(at.cast, &alone) } else { 0 }
     }
 }
 
-/// Whether the vote of who watches it there does not count now.
+/// Returns `true` if the agent assigned to the monitor in `region` is distrusted.
 pub(super) fn is_distrusted(at: &At<'_>, monitor: MonitorIndex, region: RegionIndex) -> bool {
     let db = &at.control.db;
     let holder = db.current.get(&(monitor, region)).map(|current| current.agent);

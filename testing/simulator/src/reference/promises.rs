@@ -1,5 +1,5 @@
-//! What people are promised: to hear of what nobody can judge, of a parent instead of its
-//! children, and of one outage once.
+//! Checks the alerting guarantees: unknown states are reported, a parent's outage suppresses its
+//! children's alerts, and each outage alerts only once.
 
 use super::course::is_suppressed;
 use super::observed::{Age, Observed};
@@ -15,26 +15,26 @@ use hyperverge_control_core::paging::GROUP_UPDATE_MS;
 use hyperverge_control_core::subject::SubjectKind;
 use std::collections::BTreeMap;
 
-/// For the rounds that notice silence, and the notification's own way, ms.
+/// Allowance for detecting missing data and delivering the notification, in milliseconds.
 const SLACK_MS: i64 = 45_000;
-/// What is decided just now may rest on how a parent was so long ago, ms.
+/// Maximum age of the parent state that a decision may be based on, in milliseconds.
 const DECIDING_MS: i64 = 2_000;
 
-/// Since when something has been as it is.
+/// The times at which a monitor entered each tracked state.
 #[derive(Debug, Default, Clone, Copy)]
 struct Since {
-    /// Nobody can tell how the monitor is.
+    /// When the verdict became unknown.
     unknown: Option<i64>,
-    /// And some region sees it fail.
+    /// When a region started failing while the verdict was unknown.
     failing: Option<i64>,
     down: Option<i64>,
 }
 
-/// See the module's head.
+/// Checks that required alerts are sent and redundant alerts are not.
 #[derive(Debug)]
 pub(super) struct Promises {
     since: Vec<Since>,
-    /// When each channel heard last that an incident fails.
+    /// Time of the last failure alert, keyed by incident and channel.
     heard: BTreeMap<(IncidentId, usize), i64>,
 }
 
@@ -43,25 +43,27 @@ impl Promises {
         Self { since: vec![Since::default(); cast.monitors.len()], heard: BTreeMap::new() }
     }
 
-    /// A verdict changed.
+    /// Records a verdict change.
     pub(super) fn turned(&mut self, monitor: MonitorIndex, to: Verdict, now: i64) {
         let down = &mut self.since[monitor].down;
         *down = (to == Verdict::Down).then(|| down.unwrap_or(now));
     }
 
-    /// What is wrong with how often, and of what, this tells.
+    /// Checks that a notification is neither repeated too soon nor about the child of a monitor
+    /// that is down.
     pub(super) fn notified(&mut self, at: &At<'_>, sent: &SentNotice) -> Vec<String> {
         let mut broken = Vec::new();
         if sent.quiet || sent.kind == NoticeKind::Resolved {
             return broken;
         }
+
         let monitors = |ids: &[IncidentId]| -> Vec<MonitorIndex> {
             let rows = ids.iter().filter_map(|id| at.control.db.incidents.get(id));
             let subjects = rows.map(|row| row.subject);
             subjects.filter(|(kind, _)| *kind == SubjectKind::Monitor).map(|(_, it)| it).collect()
         };
         let begins: Vec<IncidentId> = match sent.kind {
-            // The notification is about an incident that began before.
+            // Exclude the lead incident, which was announced earlier.
             NoticeKind::Widened => {
                 sent.begins.iter().copied().filter(|id| *id != sent.incident).collect()
             }
@@ -73,12 +75,13 @@ impl Promises {
                 format!("{name} is told though {parent}, on which it depends, is down")
             }));
         }
+
         let returned = monitors(&sent.members).iter().filter_map(|it| self.since[*it].down).max();
         for channel in &sent.channels {
             let before = self.heard.insert((sent.incident, *channel), at.now);
             let soon =
                 before.filter(|before| at.now - before < GROUP_UPDATE_MS.as_millis() - DECIDING_MS);
-            // That others are down too is news.
+            // An update that announces more failing monitors is not a repeat.
             let soon = soon.filter(|_| sent.kind == NoticeKind::Opened || begins.is_empty());
             if let Some(before) = soon.filter(|before| returned.is_none_or(|it| it < *before)) {
                 let (channel, after) = (&at.cast.channels[*channel], at.now - before);
@@ -89,8 +92,8 @@ impl Promises {
         broken
     }
 
-    /// A parent that has been down for longer than it takes to decide, unless that depends on
-    /// others itself: then it may be a circle.
+    /// Returns a parent that has been down for longer than the decision lag. Parents with
+    /// dependencies of their own are ignored, because they may be part of a cycle.
     fn down_parent<'a>(&self, at: &At<'a>, child: MonitorIndex) -> Option<&'a str> {
         let parents = &at.cast.monitors[child].spec.depends_on;
         let mut monitors = at.cast.monitors.iter().enumerate();
@@ -103,7 +106,8 @@ impl Promises {
         found.map(|(_, parent)| parent.name())
     }
 
-    /// Time passes; `ours`: the control plane was not there to see it.
+    /// Checks that unknown verdicts are reported in time. The deadline is reset while the control
+    /// plane is unavailable.
     pub(super) fn tick(&mut self, at: &At<'_>, observed: &Observed, ours: bool) -> Vec<String> {
         let mut broken = Vec::new();
         for monitor in 0..self.since.len() {
@@ -115,6 +119,7 @@ impl Promises {
                 && !is_known(at, monitor);
             let failing =
                 unknown && !observed.present_votes(at, monitor, Age::Within(0)).is_empty();
+
             let slack = SLACK_MS + watched.interval + watched.timeout + at.cast.group_wait;
             let since = &mut self.since[monitor];
             let silent =
@@ -125,6 +130,7 @@ impl Promises {
                 at.now,
                 UNCONFIRMED_AFTER_MS.as_millis() + slack,
             );
+
             let name = watched.name();
             broken.extend(silent.map(|()| format!("nobody is told that {name} has no data")));
             broken.extend(unconfirmed.map(|()| {
@@ -135,8 +141,8 @@ impl Promises {
     }
 }
 
-/// Whether people heard of the monitor, or of a region that checks it; or something keeps that
-/// from them.
+/// Returns `true` if users were alerted about the monitor or one of its regions, or if the alert
+/// may be suppressed.
 fn is_known(at: &At<'_>, monitor: MonitorIndex) -> bool {
     let db = &at.control.db;
     let incident = db.open.get(&(SubjectKind::Monitor, monitor));

@@ -1,4 +1,5 @@
-//! A target that keeps failing a share of its checks is not up, and nothing else has a rate.
+//! Checks that a target with persistent partial failures is not reported as up, and that no other
+//! target has a failure rate.
 
 use super::course::Course;
 use super::{At, was_changed_lately};
@@ -7,12 +8,13 @@ use crate::world::cast::MonitorIndex;
 use crate::world::truth::{Extent, Failure};
 use hyperverge_control_core::correlation::Verdict;
 
-/// Checks of each region after which a fifth or more that fail is surely found.
+/// Number of checks per region within which a failure rate of at least 20% must be detected.
 const FOUND_AFTER: i64 = 60;
-/// Checks of all regions together after which a rate has surely ended.
+/// Number of checks, across all regions, within which a failure rate must have cleared.
 const ENDED_AFTER: i64 = 110;
 
-/// Whether the product says that a failure rate decides about the monitor, and that may be true.
+/// Returns `true` if HyperVerge reports a failure rate for the monitor, and the ground truth allows
+/// one.
 pub(super) fn has_rate(at: &At<'_>, monitor: MonitorIndex) -> bool {
     claims_rate(at, monitor) && may_have_rate(at, monitor, at.now)
 }
@@ -21,8 +23,8 @@ fn claims_rate(at: &At<'_>, monitor: MonitorIndex) -> bool {
     at.control.db.recent.get(&monitor).is_some_and(|recent| recent.present().is_some())
 }
 
-/// Whether its checks may have failed now and then by this time. A slow target does that if its
-/// answers come at about the timeout.
+/// Returns `true` if the monitor may have failed intermittently by `now`. This includes slow
+/// targets, whose response times may be close to the timeout.
 pub(super) fn may_have_rate(at: &At<'_>, monitor: MonitorIndex, now: i64) -> bool {
     scattering(at, monitor).any(|extent| extent.from <= now)
 }
@@ -33,7 +35,8 @@ fn scattering<'a>(at: &At<'a>, monitor: MonitorIndex) -> impl Iterator<Item = &'
     at.truth.extents.iter().filter(move |it| it.monitors.contains(&monitor) && scatters(it))
 }
 
-/// Whether a monitor has had too few checks since the faults to end its rate, or its doubt.
+/// Returns `true` if any monitor has had too few checks since the last fault to clear a confirmed
+/// or suspected failure rate.
 pub(super) fn any_may_last(at: &At<'_>) -> bool {
     let rests_from = at.truth.extents.iter().map(|extent| extent.until).max().unwrap_or(0);
     at.control.db.recent.iter().any(|(monitor, recent)| {
@@ -44,13 +47,14 @@ pub(super) fn any_may_last(at: &At<'_>) -> bool {
     })
 }
 
-/// What is wrong with a monitor's rate at this second.
+/// Returns a violation if the monitor has a spurious failure rate, or is up despite a real one.
 pub(super) fn tick(at: &At<'_>, course: &Course, monitor: MonitorIndex) -> Option<String> {
     let (watched, state) =
         (&at.cast.monitors[monitor], at.control.db.monitor_states.get(&monitor)?);
     if claims_rate(at, monitor) && !may_have_rate(at, monitor, at.now) {
         return Some(format!("{} has a failure rate, and no fault scatters", watched.name()));
     }
+
     let is_due = |it: &Extent| {
         (it.failure, it.kind) == (Failure::Down, FaultKind::Status)
             && it.share >= 0.2

@@ -1,12 +1,12 @@
-//! What targets have in common, by hand: a provider's site or network.
+//! Determines whether targets share a site or network, independently of the production code.
 
 use crate::world::cast::{Cast, MonitorIndex};
 use std::collections::BTreeSet;
 
-/// As many unrelated targets tell an agent's own fault from theirs.
+/// Number of unrelated failing targets needed to distinguish an agent fault from target faults.
 pub(super) const ENOUGH: usize = 3;
 
-/// How many of these targets share neither site nor network.
+/// Counts the targets that share neither a site nor a network.
 pub(super) fn unrelated(cast: &Cast, monitors: &[MonitorIndex]) -> usize {
     let of = |monitor: &MonitorIndex| &cast.monitors[*monitor].monitor;
     let sites: BTreeSet<String> = monitors.iter().map(|it| site(&of(it).host)).collect();
@@ -14,7 +14,7 @@ pub(super) fn unrelated(cast: &Cast, monitors: &[MonitorIndex]) -> usize {
     sites.len().min(networks.len())
 }
 
-/// The last two labels of a name; an address stands for itself.
+/// Returns the last two labels of a host name. An IP address is returned unchanged.
 fn site(host: &str) -> String {
     if host.parse::<std::net::IpAddr>().is_ok() {
         return host.to_owned();
@@ -23,7 +23,7 @@ fn site(host: &str) -> String {
     labels[labels.len().saturating_sub(2)..].join(".")
 }
 
-/// The first three numbers of an address.
+/// Returns the first three octets of an IPv4 address.
 fn network(address: &str) -> &str {
     address.rfind('.').map_or(address, |end| &address[..end])
 }

@@ -1,4 +1,4 @@
-//! An acknowledged result is never lost, and is counted once.
+//! Checks that acknowledged results are never lost or counted twice.
 
 use super::At;
 use crate::control::database::ResultKey;
@@ -9,14 +9,15 @@ use hyperverge_control_core::ids::{ConfirmationId, MonitorId};
 use hyperverge_protocol::wire::ResultBatch;
 use std::collections::{BTreeMap, BTreeSet};
 
-/// See the module's head.
+/// Tracks stored results and committed batches.
 #[derive(Debug, Default)]
 pub(super) struct Results {
-    /// Every row that was stored while it could be dated.
+    /// Keys of all stored results that have a reliable timestamp.
     stored: BTreeSet<ResultKey>,
-    /// Rows that were refused in each batch that was committed.
+    /// The number of rejected rows in each committed batch.
     committed: BTreeMap<(AgentIndex, Lane, u64), u32>,
-    /// Agents that were lost: what they see after others took their place is refused.
+    /// Agents that were marked offline. Their results are rejected once their monitors have been
+    /// reassigned.
     lost: BTreeSet<AgentIndex>,
 }
 
@@ -32,14 +33,16 @@ impl Results {
         again.then(|| format!("slot {} of {name} is counted twice", seen.slot))
     }
 
-    /// Others take an agent's place.
+    /// Records that an agent went offline, so its monitors may be reassigned.
     pub(super) fn lost(&mut self, agent: AgentIndex) {
         self.lost.insert(agent);
     }
 
-    /// A batch is stored. Agents report what they were asked, so while no clock is set
-    /// and nobody took their place, nothing of it is refused. An agent may learn of a change
-    /// late, and its checks of the `outdated` revision are refused.
+    /// Records a committed batch, and returns a violation if rows were unexpectedly rejected.
+    ///
+    /// Agents only report assigned checks, so rows may only be rejected after a clock step or a
+    /// reassignment. The exception is `outdated` rows, because an agent may learn of a new revision
+    /// late.
     pub(super) fn committed(
         &mut self,
         at: &At<'_>,
@@ -53,7 +56,7 @@ impl Results {
             .then(|| format!("{refused} rows of batch {number} of {name} are refused"))
     }
 
-    /// What is missing of a batch of which its agent now forgets everything.
+    /// Checks that an acknowledged batch was fully stored, since the agent now discards it.
     pub(super) fn acknowledged(
         &self,
         at: &At<'_>,
@@ -68,6 +71,7 @@ impl Results {
         if batch.undated {
             return None;
         }
+
         let region = at.cast.agents[agent].region;
         let is_missing = |row: &&hyperverge_protocol::wire::ResultRow| {
             let id = MonitorId::from_slice(&row.monitor_id).unwrap_or_default();
@@ -84,6 +88,7 @@ impl Results {
                 row.burst_index,
             ))
         };
+
         let missing = batch.rows.iter().filter(is_missing).count();
         (missing > *refused as usize).then(|| {
             format!("batch {number} of {name} is acknowledged and {missing} rows are lost")

@@ -1,13 +1,13 @@
-//! It all ends once faults stop.
+//! Checks that the system returns to a steady state after the faults end.
 
 use super::At;
 use crate::world::cast::AgentIndex;
 use hyperverge_control_core::correlation::Verdict;
 
-/// Batches that wait at any time, without anything being wrong.
+/// Maximum number of unacknowledged batches that a healthy agent can have.
 const ON_THEIR_WAY: usize = 6;
 
-/// What is not at rest though it should be.
+/// Returns a violation for everything that has not returned to a steady state.
 pub(super) fn is_settled(at: &At<'_>, waiting: &[(AgentIndex, usize)]) -> Vec<String> {
     let mut broken = Vec::new();
     let db = &at.control.db;
@@ -18,12 +18,14 @@ pub(super) fn is_settled(at: &At<'_>, waiting: &[(AgentIndex, usize)]) -> Vec<St
     for ((incident, event), intent) in db.intents.iter().filter(|(_, it)| it.outcome.is_none()) {
         broken.push(format!("#{incident} still waits to tell event {event} ({})", intent.kind));
     }
+
     let runs = |monitor: usize| at.cast.monitors[monitor].spec.enabled;
     let not_up = db.monitor_states.iter().filter(|(_, it)| it.verdict != Verdict::Up);
     for (monitor, state) in not_up.filter(|(monitor, _)| runs(**monitor)) {
         let name = at.cast.monitors[*monitor].name();
         broken.push(format!("{name} is {} though nothing hurts", state.verdict));
     }
+
     for (agent, _) in db.lost.iter() {
         broken.push(format!("{} is still taken as lost", at.cast.agents[*agent].name));
     }

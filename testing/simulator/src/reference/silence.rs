@@ -1,4 +1,5 @@
-//! Silence is neither up nor down, and a region that is silent is one incident about us.
+//! Checks that missing data counts as neither up nor down, and that an offline region gets one
+//! incident of its own.
 
 use super::{At, fewest_votes};
 use crate::scenario::FaultKind;
@@ -6,26 +7,27 @@ use crate::world::cast::{AgentIndex, Cast, MonitorIndex};
 use hyperverge_control_core::subject::SubjectKind;
 use hyperverge_control_core::time::TimeDelta;
 
-/// How long an agent seals nothing at most, and a batch is on its way, ms.
+/// Maximum time for an agent to seal and deliver a batch, in milliseconds.
 const SLACK_MS: i64 = 30_000;
-/// A verdict that rests on silence is turned this soon, ms.
+/// Maximum time that a monitor may stay up without enough data, in milliseconds.
 const TURNED_MS: i64 = 5_000;
-/// A region from which nothing comes for so long has an incident, ms: a minute of silence,
-/// the rounds until that is noticed and written, and what was on a slow link when it began.
+/// Maximum time until an offline region has an incident, in milliseconds. Covers a minute without
+/// heartbeats, the liveness rounds, and messages still in flight on a slow link.
 const SILENT_MS: i64 = 70_000;
-/// A fleet that began so long ago was heard, ms.
+/// Time from the start of a run until all agents have connected, in milliseconds.
 const STARTED_MS: i64 = 150_000;
 
-/// See the module's head.
+/// Checks how the control plane handles missing data.
 #[derive(Debug)]
 pub(super) struct Silence {
-    /// When the newest batch of each agent was committed, by virtual time and by our clock.
+    /// Commit time of each agent's latest batch, in virtual time and in control plane time.
     heard: Vec<Option<(i64, i64)>>,
-    /// Since when a monitor is up that too few regions speak of.
+    /// For each monitor, the time since which it has been up with too few regions reporting.
     unheard: Vec<Option<i64>>,
-    /// Regions whose silence was judged, until they are heard.
+    /// Whether each region's current outage has been checked. Cleared when the region is back
+    /// online.
     judged: Vec<bool>,
-    /// Silent regions that had their incident.
+    /// Number of offline regions that correctly had an incident.
     pub(super) known: u64,
 }
 
@@ -43,17 +45,19 @@ impl Silence {
         self.heard[agent] = Some((at.now, at.control.clock(at.now)));
     }
 
-    /// What is wrong with a verdict that is up: too few regions were heard of late.
+    /// Returns a violation if too few regions have reported recently for the monitor to be up.
     pub(super) fn came_up(&self, at: &At<'_>, monitor: MonitorIndex) -> Option<String> {
         let watched = &at.cast.monitors[monitor];
         let patience = watched.thresholds.stale_after_ms + TimeDelta::from_millis(SLACK_MS);
-        // We only know how old it is by our own clock, which may have been set back.
+        // Use the smaller age, because the control plane only has its own clock, which may have
+        // been set back.
         let clock = at.control.clock(at.now);
         let age = |(now, then): (i64, i64)| (at.now - now).min(clock - then);
         let heard =
             |agent: AgentIndex| self.heard[agent].is_some_and(|it| age(it) <= patience.as_millis());
         let speaks = |region: &&usize| at.cast.agents_of(**region).any(heard);
         let speaking = watched.seats.iter().filter(speaks).count();
+
         let (voters, needed) = fewest_votes(at, monitor);
         let enough = voters.saturating_sub(needed) + 1;
         let name = watched.name();
@@ -61,7 +65,7 @@ impl Silence {
             .then(|| format!("{name} is up with {speaking} regions heard; {enough} must be"))
     }
 
-    /// Whether a monitor stays up though nobody speaks of it.
+    /// Returns a violation if a monitor stays up for too long without enough regions reporting.
     pub(super) fn stays_up(&mut self, at: &At<'_>, monitor: MonitorIndex) -> Option<String> {
         let Some(wrong) = self.came_up(at, monitor) else {
             self.unheard[monitor] = None;
@@ -73,12 +77,13 @@ impl Silence {
             .then(|| format!("{wrong}, and that for {TURNED_MS} ms"))
     }
 
-    /// It is not up, or it was our own silence.
+    /// Resets the monitor's timer, because it is not up or the control plane caused the lack of
+    /// data.
     pub(super) fn excused(&mut self, monitor: MonitorIndex) {
         self.unheard[monitor] = None;
     }
 
-    /// Regions that have been silent for long and have no incident.
+    /// Returns a violation for each region that has been offline for too long without an incident.
     pub(super) fn unnoticed(&mut self, at: &At<'_>) -> Vec<String> {
         let mut broken = Vec::new();
         for region in 0..self.judged.len() {
@@ -95,6 +100,7 @@ impl Silence {
                         && at.now - extent.from >= SILENT_MS
                 })
             });
+
             if !silent {
                 self.judged[region] = false;
             } else if !std::mem::replace(&mut self.judged[region], true) {

@@ -1,4 +1,5 @@
-//! Each invariant, broken once: what is noted here no product did.
+//! Feeds the reference model fabricated events to verify that it detects a violation of each
+//! invariant.
 
 use super::*;
 use crate::control::EPOCH_MS;
@@ -18,7 +19,7 @@ use hyperverge_control_core::time::{TimeDelta, Timestamp};
 use hyperverge_protocol::monitor::Quorum;
 use hyperverge_protocol::outcome::Outcome;
 
-/// A fleet of three regions and four unrelated monitors, with the fault that `more` says.
+/// A test setup with three regions and four unrelated monitors.
 struct Case {
     cast: Cast,
     truth: Truth,
@@ -39,6 +40,7 @@ impl Case {
         let text = format!("regions = [\"a\", \"b\", \"c\"]\nduration = \"25m\"\n{monitors}{more}");
         let scenario = read(&text, "broken").unwrap();
         let cast = Cast::of(&scenario, 1);
+
         let mut control = Control::new(&cast, true);
         for (monitor, watched) in cast.monitors.iter().enumerate() {
             for region in 0..3 {
@@ -61,6 +63,7 @@ impl Case {
                 control.db.current.put((monitor, region), row);
             }
         }
+
         let truth = Truth::of(&scenario, &cast);
         let reference = Reference::new(&scenario, &cast);
         Self { cast, truth, control, reference, now: 200_000 }
@@ -161,7 +164,7 @@ impl Case {
         self.reference.finish(&at, &[]);
     }
 
-    /// What is broken, and that nothing was before.
+    /// Asserts that a violation containing `expected` was recorded, and clears all violations.
     #[track_caller]
     fn breaks(&mut self, wanted: &str) {
         let broken = std::mem::take(&mut self.reference.violations);
@@ -179,7 +182,7 @@ const REFUSED: &str =
 const OUR_OWN: &str =
     "[[faults]]\nkind = \"agent_dns\"\nat = \"190s\"\nfor = \"200s\"\nregions = [\"a\"]\n";
 
-/// `m0` is down in two regions, as it truly is.
+/// Returns a fixture in which `m0` is really failing and is down in two regions.
 fn down() -> Case {
     let mut case = Case::new(REFUSED);
     case.now = 204_000;
@@ -228,7 +231,8 @@ fn an_agent_at_fault_that_votes_on() {
     case.sees(3, 0, true);
     case.wait(11);
     case.holds();
-    // Only who looks now has seen how they are.
+
+    // The other regions only count as witnesses while they have recent results.
     for _ in 0..4 {
         for monitor in 0..4 {
             (1..3).for_each(|region| case.sees(monitor, region, false));
@@ -252,6 +256,7 @@ fn a_quorum_that_an_agent_known_to_be_at_fault_completes() {
     case.wait(2);
     case.turns(0, Verdict::Down);
     case.holds();
+
     for _ in 0..4 {
         for monitor in 1..4 {
             (1..3).for_each(|region| case.sees(monitor, region, false));
@@ -351,6 +356,7 @@ fn who_joins_a_page_below_the_quorum() {
         paged: true,
         quiet: false,
     };
+
     case.control.db.groups.put(1, group);
     case.note(&Note::GroupJoined { group: 1, incident: 1, how: Joined::Listed });
     case.holds();
@@ -401,6 +407,7 @@ fn what_is_found_late_or_never() {
     let mut never = Case::new(REFUSED);
     never.finish();
     never.breaks("m0 hurt from 200000 ms and was never down");
+
     let found = |kept: Option<SkipReason>| {
         let mut case = Case::new(REFUSED);
         case.now = 205_000;
@@ -414,8 +421,10 @@ fn what_is_found_late_or_never() {
         case.finish();
         case
     };
+
     found(None).breaks("m0 hurt from 200000 ms and was down 12000 ms later");
-    // Another confirmation answers all the same; a cap lets the ordinary slots do it.
+    // The fast deadline still applies if another round is active, but not if a limit prevented
+    // confirmation.
     found(Some(SkipReason::Active)).breaks("was down 12000 ms later");
     let slowly = found(Some(SkipReason::HostCap));
     assert_eq!((slowly.reference.judged.tightly, slowly.reference.judged.slowly), (0, 1));
@@ -452,12 +461,14 @@ fn results_that_are_lost_doubled_or_refused() {
     case.sees(0, 0, false);
     case.sees(0, 0, false);
     case.breaks("slot 200 of m0 is counted twice");
+
     case.note(&Note::Batch { agent: 0, lane: Lane::Live, number: 1, refused: 2, outdated: 0 });
     case.breaks("2 rows of batch 1 of a-1 are refused");
     case.note(&Note::Batch { agent: 1, lane: Lane::Live, number: 1, refused: 2, outdated: 2 });
     case.note(&Note::AgentLost(0));
     case.note(&Note::Batch { agent: 0, lane: Lane::Live, number: 2, refused: 2, outdated: 0 });
     case.holds();
+
     let batch = ResultBatch { number: 3, ..ResultBatch::default() };
     let at = At { cast: &case.cast, truth: &case.truth, control: &case.control, now: case.now };
     case.reference.acknowledged(&at, 0, Lane::Live, &batch);
@@ -488,6 +499,7 @@ fn history_off_by_more_than_two_intervals_is_wrong() {
         .1
         .concat()
     };
+
     assert_eq!(wrong(200, 420), "");
     assert_eq!(wrong(220, 400), "");
     assert_eq!(wrong(225, 400), "the history of m0 lacks an outage from 220000 to 225000 ms");

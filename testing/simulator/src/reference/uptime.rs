@@ -1,8 +1,8 @@
-//! History has the true down time, within two intervals for each outage.
+//! Checks that verdict history matches the true downtime to within two intervals per outage.
 //!
-//! Second by second, it must be down where a quorum surely fails, and must not be down where no
-//! quorum can fail. Either may lag by two intervals. A late start shortens an outage and a late end
-//! lengthens it, so the two errors never add up.
+//! For each second, the history must be down if a quorum is certainly failing, and must not be down
+//! if no quorum can be failing. Either transition may lag by two intervals. A late start shortens
+//! an outage and a late end lengthens it, so the two errors never add up.
 
 use super::At;
 use super::believed::{is_mute, is_of_sight};
@@ -16,17 +16,18 @@ use hyperverge_control_core::time::Timestamp;
 use hyperverge_control_core::uptime::VerdictChange;
 use std::ops::Range;
 
-/// The time between two comparisons, ms. An agent's clock is off by less.
+/// Sampling interval in milliseconds. This is larger than any agent's clock error.
 const STEP_MS: i64 = 1_000;
-/// How long results may be missing before and after HyperVerge itself fails, ms. An agent loses
-/// what it has not written yet, and checks nothing until it has its monitors again.
+/// How long results may be missing before and after an infrastructure fault, in milliseconds. An
+/// agent loses unwritten results, and runs no checks until it has its assignments again.
 const GAP_MS: i64 = 60_000;
-/// How many failures in a row a failure rate explains at most.
+/// Maximum number of consecutive failures that can be attributed to a failure rate.
 const EXPLAINED_CHECKS: i64 = 20;
-/// A rate counts from a failure this many intervals earlier, although that may have another cause.
+/// Number of intervals by which a failure rate can be backdated to an earlier, possibly unrelated,
+/// failure.
 const EARLIER_CHECKS: i64 = 15;
 
-/// Compares the history of every monitor. Returns the number of sure outages, and what is wrong.
+/// Checks every monitor's history. Returns the number of definite outages and any violations.
 pub(super) fn compare_all(at: &At<'_>) -> (u64, Vec<String>) {
     let (mut outages, mut broken) = (0, Vec::new());
     for monitor in 0..at.cast.monitors.len() {
@@ -43,7 +44,8 @@ pub(super) fn compare_all(at: &At<'_>) -> (u64, Vec<String>) {
     (outages, broken)
 }
 
-/// The same for one monitor whose history has these `changes`.
+/// Checks one monitor's verdict `changes`. Returns the number of definite outages and any
+/// violations.
 pub(super) fn compare(
     at: &At<'_>,
     monitor: MonitorIndex,
@@ -54,11 +56,14 @@ pub(super) fn compare(
         let newest = changes.iter().rfind(|(since, _)| since.as_millis() - EPOCH_MS <= now);
         newest.is_some_and(|(_, verdict)| *verdict == Some(Verdict::Down))
     };
+
     let regions = 0..at.cast.regions.len();
     let failures: Vec<_> = regions.map(|region| past.sure_failures(region)).collect();
     let surely_fails = |region: usize, now| failures[region].iter().any(|it| it.contains(&now));
     let outages = spans(at, |now| past.has_quorum(now, |region| surely_fails(region, now)));
-    // A rate is down between its failures, and explains some of them in a row.
+
+    // With a failure rate, the monitor may be down between failures, and a short streak of failures
+    // need not be an outage.
     let had_rate = |now: i64| may_have_rate(at, monitor, now + EARLIER_CHECKS * past.interval);
     let is_sure = |now: i64| {
         let is_long = |it: &Range<i64>| it.end - it.start > EXPLAINED_CHECKS * past.interval;
@@ -67,6 +72,7 @@ pub(super) fn compare(
     let may_be_down = |now| had_rate(now) || past.has_quorum(now, |it| past.may_fail(it, now));
     let missed = spans(at, |now| is_sure(now) && !is_down(now));
     let invented = spans(at, |now| is_down(now) && !may_be_down(now));
+
     let name = at.cast.monitors[monitor].name();
     let wrong = [("lacks an outage", missed), ("has a false outage", invented)];
     let wrong = wrong.into_iter().filter_map(|(what, spans)| {
@@ -76,7 +82,7 @@ pub(super) fn compare(
     (outages.len() as u64, wrong.collect())
 }
 
-/// The times of the run in which something holds.
+/// Returns the time ranges of the run in which `predicate` is true.
 fn spans(at: &At<'_>, holds: impl Fn(i64) -> bool) -> Vec<Range<i64>> {
     let mut found: Vec<Range<i64>> = Vec::new();
     for now in (0..at.now / STEP_MS).map(|step| step * STEP_MS).filter(|now| holds(*now)) {
@@ -88,22 +94,22 @@ fn spans(at: &At<'_>, holds: impl Fn(i64) -> bool) -> Vec<Range<i64>> {
     found
 }
 
-/// A monitor over the whole run. Times are virtual.
+/// A monitor's configuration and data gaps over the whole run, in virtual time.
 struct Past<'a> {
     at: &'a At<'a>,
     monitor: MonitorIndex,
-    /// Each with its start.
+    /// Each revision with the time at which it took effect.
     revisions: Vec<(i64, CastMonitor)>,
-    /// The longest interval that it had, ms.
+    /// The longest check interval of any revision, in milliseconds.
     interval: i64,
-    /// By region: when its results may be missing, or do not count.
+    /// For each region, the periods in which its results may be missing or ignored.
     gaps: Vec<Vec<Range<i64>>>,
 }
 
 impl<'a> Past<'a> {
     fn of(at: &'a At<'a>, monitor: MonitorIndex) -> Self {
         let revisions = at.control.db.revisions_of(monitor).map(|revision| {
-            let spec = Some(&revision.spec).filter(|_| !revision.deleted);
+            let spec = (!revision.deleted).then_some(&revision.spec);
             (revision.created_at.as_millis() - EPOCH_MS, at.cast.changed(monitor, spec))
         });
         let revisions: Vec<_> = revisions.collect();
@@ -112,7 +118,7 @@ impl<'a> Past<'a> {
         Self { at, monitor, revisions, interval, gaps }
     }
 
-    /// The monitor as it was, unless it was paused or deleted.
+    /// Returns the monitor's configuration at `now`, or `None` if it was paused or deleted.
     fn running(&self, now: i64) -> Option<&CastMonitor> {
         let newest = self.revisions.iter().rfind(|(since, _)| *since <= now);
         newest.map(|(_, watched)| watched).filter(|watched| watched.spec.enabled)
@@ -128,7 +134,8 @@ impl<'a> Past<'a> {
         })
     }
 
-    /// When a region must be down: every check fails, and there are `fail_after` of them.
+    /// Returns the periods in which a region must be down, because at least `fail_after`
+    /// consecutive checks fail.
     fn sure_failures(&self, region: RegionIndex) -> Vec<Range<i64>> {
         let hits = |it: &Extent| {
             it.failure == Failure::Down && it.share >= 1.0 && it.regions.contains(&region)
@@ -138,13 +145,14 @@ impl<'a> Past<'a> {
                 && self.is_checked(region, now)
                 && !self.gaps[region].iter().any(|gap| gap.contains(&now))
         });
+
         let checks = self.revisions.iter().map(|(_, it)| it.thresholds.fail_after).max();
         let least = (i64::from(checks.unwrap_or(0)) + 1) * self.interval;
         let long = failures.into_iter().filter(|span| span.end - span.start >= least);
         long.map(|span| span.start + 2 * self.interval..span.end - STEP_MS).collect()
     }
 
-    /// Whether a region may be down, or lacks a vote and so lowers the quorum.
+    /// Returns `true` if the region may be down, or has no vote and therefore lowers the quorum.
     fn may_fail(&self, region: RegionIndex, now: i64) -> bool {
         let Self { at, monitor, .. } = *self;
         let Some(policy) = self.running(now).map(|watched| watched.thresholds) else {
@@ -155,7 +163,8 @@ impl<'a> Past<'a> {
             at.truth.fails_within(monitor, region, from, until)
                 || at.cast.agents_of(region).any(errs)
         };
-        // A state lasts through a short gap, and through fewer than `recover_after` successes.
+
+        // A region stays down across a short gap, and across fewer than `recover_after` successes.
         let recovery = (i64::from(policy.recover_after) + 1) * self.interval;
         let meets = |gap: &Range<i64>| gap.start < now + recovery && now - recovery < gap.end;
         let has_gap = self.gaps[region].iter().any(meets);
@@ -169,8 +178,10 @@ impl<'a> Past<'a> {
     }
 }
 
-/// When results of a region may be missing, or do not count. An agent that only cannot reach the
-/// control plane delivers them later, unless its assignment changes meanwhile.
+/// Returns the periods in which a region's results may be missing or ignored.
+///
+/// A disconnected agent delivers its results later, so it only causes a gap if its assignment
+/// changes in the meantime.
 fn gaps(at: &At<'_>, monitor: MonitorIndex, region: RegionIndex) -> Vec<Range<i64>> {
     let is_here = |agent: &usize| at.cast.agents[*agent].region == region;
     let is_changed = at.cast.monitors[monitor].changed_at.is_some();
@@ -181,7 +192,8 @@ fn gaps(at: &At<'_>, monitor: MonitorIndex, region: RegionIndex) -> Vec<Range<i6
         Side::Link => is_changed || at.cast.agents_of(region).count() > 1,
         Side::Agent => is_mute(it.kind) || it.kind == FaultKind::AgentResolver,
     };
-    // An agent that starts again needs the control plane for its monitors and for the time.
+
+    // A restarted agent can't resume until the control plane gives it assignments and the time.
     let back_at = |until: i64| {
         let ours = at.truth.extents.iter().filter(|it| it.kind.side() == Side::Control);
         ours.filter(|it| it.from <= until + GAP_MS).map(|it| it.until).fold(until, i64::max)
@@ -189,6 +201,7 @@ fn gaps(at: &At<'_>, monitor: MonitorIndex, region: RegionIndex) -> Vec<Range<i6
     let end =
         |it: &Extent| if it.kind == FaultKind::AgentCrash { back_at(it.until) } else { it.until };
     let faults = at.truth.extents.iter().filter(loses_results).map(|it| (it.from, end(it)));
+
     let periods = at.control.db.distrust_periods.iter().filter(|((agent, _), _)| is_here(agent));
     let distrust = periods.map(|((_, from), until)| {
         (from.as_millis() - EPOCH_MS, until.map_or(at.now, |it| it.as_millis() - EPOCH_MS))

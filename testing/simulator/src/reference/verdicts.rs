@@ -1,4 +1,4 @@
-//! At any time, the verdict is what was observed: neither wrong nor stuck.
+//! Checks that each verdict agrees with the received results at all times, and never gets stuck.
 
 use super::course::{Course, TRANSACTIONS, slowest};
 use super::observed::{Age, Observed};
@@ -9,13 +9,13 @@ use crate::world::cast::{Cast, MonitorIndex};
 use crate::world::truth::Failure;
 use hyperverge_control_core::correlation::Verdict;
 
-/// So long a verdict may lag behind what arrived, beside the transactions it waits for, ms: a
-/// region that is heard to the end again is looked at in the next rounds.
+/// Maximum time that a verdict may lag behind the results, excluding transaction time, in
+/// milliseconds. A region that has caught up is only evaluated in a later round.
 const LAG_MS: i64 = 10_000;
-/// A vote that is about to grow old may be counted or not, ms.
+/// A vote within this many milliseconds of becoming stale may or may not be counted.
 const OLD_MS: i64 = 5_000;
 
-/// Since when something is not as it should be.
+/// The time at which each kind of verdict mismatch started.
 #[derive(Debug, Default, Clone, Copy)]
 struct Since {
     missed: Option<i64>,
@@ -23,11 +23,11 @@ struct Since {
     failing: Option<i64>,
 }
 
-/// See the module's head.
+/// Compares stored verdicts with the received results and the ground truth.
 #[derive(Debug)]
 pub(super) struct Verdicts {
     since: Vec<Since>,
-    /// Verdicts that were compared with what arrived.
+    /// Number of verdicts compared so far.
     pub(super) compared: u64,
 }
 
@@ -36,7 +36,8 @@ impl Verdicts {
         Self { since: vec![Since::default(); cast.monitors.len()], compared: 0 }
     }
 
-    /// Time passes; `ours`: the control plane was not there to judge by it.
+    /// Checks every monitor's verdict. Stale verdicts are tolerated while the control plane is
+    /// unavailable.
     pub(super) fn tick(
         &mut self,
         at: &At<'_>,
@@ -55,6 +56,7 @@ impl Verdicts {
                 silence.excused(monitor);
                 continue;
             }
+
             self.compared += 1;
             broken.extend(rates::tick(at, course, monitor));
             if rates::has_rate(at, monitor) {
@@ -89,6 +91,7 @@ impl Verdicts {
         let invented = stored == Verdict::Down
             && !ours
             && observed.votes(at, monitor, Age::Within(0)).len() < fewest_votes(at, monitor).1;
+
         lasts(&mut since.missed, missed, at.now, lag)
             .map(|()| {
                 let rows = at.control.db.region_states.range((monitor, 0)..(monitor + 1, 0));
@@ -101,7 +104,8 @@ impl Verdicts {
             })
     }
 
-    /// It truly fails in a quorum for longer than it may take to know.
+    /// Returns a violation if the target really fails in a quorum of regions and is still not down
+    /// after the detection deadline.
     fn overlooked(
         &mut self,
         at: &At<'_>,
@@ -114,7 +118,8 @@ impl Verdicts {
             extent.failure == Failure::Down && extent.share >= 1.0 && extent.kind != FaultKind::Flap
         });
         let surely: Vec<_> = surely.collect();
-        // An agent that was alone in what it saw has no vote for a while.
+
+        // Ignore distrusted agents, which temporarily have no vote.
         let votes = |region: &usize| {
             let seat = at.control.db.current.get(&(monitor, *region));
             seat.is_some_and(|seat| at.control.db.distrusted.get(&seat.agent).is_none())
@@ -122,6 +127,7 @@ impl Verdicts {
         let hit =
             |region: &&usize| votes(region) && surely.iter().any(|it| it.regions.contains(region));
         let count = watched.seats.iter().filter(hit).count();
+
         let known_to_be = surely.iter().any(|extent| course.is_ambiguous(at, extent, monitor));
         let wrong = count >= watched.needed && stored != Verdict::Down && !known_to_be;
         let since = &mut self.since[monitor].failing;
@@ -133,7 +139,8 @@ impl Verdicts {
     }
 }
 
-/// Whether it has been wrong for `patience` ms just now.
+/// Tracks in `since` how long `condition` has been true. Returns `Some` only in the second in which
+/// that duration reaches `timeout_ms`.
 pub(super) fn lasts(since: &mut Option<i64>, wrong: bool, now: i64, patience: i64) -> Option<()> {
     if !wrong {
         *since = None;

@@ -1,4 +1,4 @@
-//! From a world that has run to its report.
+//! Builds the report for a finished simulation.
 
 use super::{
     ChangeLine, EventLine, GroupLine, IncidentLine, PageLine, Report, SuppressedLine, TruthLine,
@@ -13,7 +13,7 @@ use hyperverge_control_core::incident::EventKind;
 use hyperverge_control_core::subject::SubjectKind;
 use std::collections::BTreeMap;
 
-/// The report of a run.
+/// Builds a report from the simulation's event log.
 pub fn of(world: &World) -> Report {
     let incidents = incidents(world);
     let mut report = Report {
@@ -37,6 +37,7 @@ pub fn of(world: &World) -> Report {
         violations: world.reference.violations.clone(),
         expectations: Vec::new(),
     };
+
     if let Some(expect) = &world.scenario.expect {
         report.expectations = expected::compare(expect, &report);
     }
@@ -70,7 +71,7 @@ fn votes(world: &World) -> Vec<VoteLine> {
     lines.collect()
 }
 
-/// What people call a subject.
+/// Returns a subject's display name.
 pub(crate) fn subject_name(cast: &Cast, (kind, index): Subject) -> String {
     match kind {
         SubjectKind::Monitor => cast.monitors[index].name().to_owned(),
@@ -146,6 +147,7 @@ fn incidents(world: &World) -> Vec<IncidentLine> {
             reasons: reasons.clone(),
         });
     }
+
     for (id, incident) in &mut found {
         let row = world.control.db.incidents.get(id);
         incident.paged = row.is_some_and(|row| row.paged);

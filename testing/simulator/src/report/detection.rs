@@ -1,4 +1,4 @@
-//! How soon each fault was known, against the declared truth.
+//! Measures how quickly each fault was detected, relative to the ground truth.
 
 use super::Detection;
 use crate::control::note::Note;
@@ -10,17 +10,17 @@ use hyperverge_control_core::notification::NoticeKind;
 use hyperverge_control_core::subject::SubjectKind;
 use std::collections::BTreeMap;
 
-/// Monitors that are named when they were missed.
+/// Maximum number of undetected monitors listed per fault.
 const NAMED: usize = 20;
 
-/// Every fault of a target.
+/// Returns the detection statistics for every target fault.
 pub(super) fn of(world: &World) -> Vec<Detection> {
     let changes = changes(world);
     let extents = world.truth.extents.iter().filter(|extent| !extent.monitors.is_empty());
     extents.map(|extent| one(world, extent, &changes)).collect()
 }
 
-/// Verdicts by monitor, in the order of time.
+/// Returns each monitor's verdict changes in chronological order.
 fn changes(world: &World) -> BTreeMap<MonitorIndex, Vec<(i64, Verdict)>> {
     let mut changes: BTreeMap<MonitorIndex, Vec<(i64, Verdict)>> = BTreeMap::new();
     for line in &world.lines {
@@ -31,19 +31,20 @@ fn changes(world: &World) -> BTreeMap<MonitorIndex, Vec<(i64, Verdict)>> {
     changes
 }
 
-/// Until when an answer to a fault may come: its last checks are still on their way.
+/// Returns the latest time at which a fault can be detected, allowing for checks still in flight
+/// when it ends.
 fn late_until(world: &World, monitor: MonitorIndex, extent: &Extent) -> i64 {
     extent.until + world.cast.monitors[monitor].timeout + 5_000
 }
 
-/// Whether the fault breaks this monitor in as many regions as make a quorum.
+/// Returns `true` if the fault makes the monitor fail in a quorum of regions.
 pub(crate) fn reaches_quorum(world: &World, monitor: MonitorIndex, extent: &Extent) -> bool {
     let watched = &world.cast.monitors[monitor];
     let failing = watched.seats.iter().filter(|region| extent.regions.contains(region)).count();
     failing >= watched.needed && !is_paused(world, monitor, extent)
 }
 
-/// Whether the monitor was paused or deleted at some time of the fault.
+/// Returns `true` if the monitor was paused or deleted at any point during the fault.
 fn is_paused(world: &World, monitor: MonitorIndex, extent: &Extent) -> bool {
     let mut paused_from = None;
     for change in world.scenario.changes.iter().filter(|change| change.monitor == monitor) {
@@ -77,6 +78,7 @@ fn one(
             None => missed.push(world.cast.monitors[*monitor].name().to_owned()),
         }
     }
+
     delays.sort_unstable();
     missed.truncate(NAMED);
     let middle = delays.get(delays.len() / 2).copied();
@@ -98,7 +100,7 @@ fn one(
     }
 }
 
-/// When the verdict was as it should be; at the fault's begin if it was before.
+/// Returns when the verdict first matched the fault, or the fault's start time if it already did.
 fn known_at(changes: &[(i64, Verdict)], extent: &Extent, until: i64) -> Option<i64> {
     let fits = |verdict: Verdict| match extent.failure {
         Failure::Down => verdict == Verdict::Down,
@@ -112,7 +114,8 @@ fn known_at(changes: &[(i64, Verdict)], extent: &Extent, until: i64) -> Option<i
     within.clone().find(|(_, verdict)| fits(*verdict)).map(|(at, _)| *at)
 }
 
-/// Opening pages about what the fault breaks, and when the first was with its wait.
+/// Returns the number of opening alerts for the affected monitors, and the time and group wait of
+/// the first alert.
 fn pages(world: &World, extent: &Extent, reached: &[MonitorIndex]) -> (usize, Option<(i64, i64)>) {
     let mut count = 0;
     let mut first = None;
@@ -123,6 +126,7 @@ fn pages(world: &World, extent: &Extent, reached: &[MonitorIndex]) -> (usize, Op
         if !opening || !(extent.from..=extent.until + late).contains(&line.at) {
             continue;
         }
+
         let about = notified.members.iter().any(|id| {
             let row = world.control.db.incidents.get(id);
             row.is_some_and(|row| {

@@ -1,9 +1,9 @@
-//! What the scenario expects, beside what came out.
+//! Compares a scenario's expectations with the results of the run.
 
 use super::{Expectation, Report};
 use crate::scenario::{Expect, ms};
 
-/// Compares every count that the scenario names.
+/// Checks each expectation that the scenario specifies.
 pub(super) fn compare(expect: &Expect, report: &Report) -> Vec<Expectation> {
     let notified = |kind: &str| report.pages.iter().filter(|page| page.kind == kind).count();
     let about = |kind: &str| report.incidents.iter().filter(|it| it.subject_kind == kind).count();
@@ -14,6 +14,7 @@ pub(super) fn compare(expect: &Expect, report: &Report) -> Vec<Expectation> {
         "groups" => report.groups.iter().filter(|group| !group.quiet).count(),
         kind => notified(kind),
     };
+
     let mut found: Vec<Expectation> = expect
         .bounds()
         .into_iter()
@@ -33,7 +34,8 @@ pub(super) fn compare(expect: &Expect, report: &Report) -> Vec<Expectation> {
     found
 }
 
-/// Where no fault reaches a quorum there is nothing to detect, and nothing was shown.
+/// Checks the `detected_within` expectation. It fails if no fault reaches a quorum, because the run
+/// then proves nothing.
 fn detected(within: i64, report: &Report) -> Expectation {
     let reaching = report.detections.iter().filter(|it| it.reach_quorum > 0);
     let missed: usize = reaching.clone().map(|it| it.reach_quorum - it.detected).sum();

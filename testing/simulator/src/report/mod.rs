@@ -1,5 +1,5 @@
-//! What a run showed, as JSON and as a table. `testing/simulator/README.md` documents the
-//! shape; times are ms since the start.
+//! Simulation reports, as JSON or as a table. The format is documented in
+//! `testing/simulator/README.md`. Times are in milliseconds since the start of the run.
 
 mod build;
 mod detection;
@@ -15,13 +15,13 @@ pub use build::of;
 pub(crate) use build::subject_name;
 pub use table::table;
 
-/// See the module's head.
+/// The results of one simulation run.
 #[derive(Debug, Clone, Serialize)]
 pub struct Report {
     pub scenario: String,
     pub seed: u64,
     pub duration_ms: i64,
-    /// No invariant was broken and everything expected came out.
+    /// Whether all invariants held and all expectations were met.
     pub ok: bool,
     pub truth: Vec<TruthLine>,
     pub changes: Vec<ChangeLine>,
@@ -33,9 +33,10 @@ pub struct Report {
     pub suppressed: Vec<SuppressedLine>,
     pub detections: Vec<Detection>,
     pub counts: Counts,
-    /// Confirmations that were asked for, and those that were not, by the reason.
+    /// Number of confirmation rounds that were requested.
     #[serde(rename = "bursts_asked")]
     pub confirmations_asked: u64,
+    /// Number of confirmation rounds that were skipped, by reason.
     #[serde(rename = "bursts_kept")]
     pub confirmations_skipped: BTreeMap<&'static str, u64>,
     pub votes_lost: Vec<VoteLine>,
@@ -44,34 +45,34 @@ pub struct Report {
     pub expectations: Vec<Expectation>,
 }
 
-/// A fault with its true extent.
+/// An injected fault and what it actually affected.
 #[derive(Debug, Clone, Serialize)]
 pub struct TruthLine {
-    /// Its place in the scenario, from 0.
+    /// Zero-based index of the fault in the scenario.
     pub fault: usize,
     pub kind: String,
     pub from_ms: i64,
     pub until_ms: i64,
-    /// `down` or `degraded`; of none but targets' faults. A fault that does both has two lines.
+    /// `down` or `degraded`, for target faults only. A fault that causes both has two records.
     #[serde(rename = "hurt")]
     pub failure: Option<&'static str>,
-    /// Monitors that truly fail, and regions in which they do; of none but targets' faults.
+    /// The monitors that really fail in `regions`. Both lists are empty except for target faults.
     pub monitors: Vec<String>,
     pub regions: Vec<String>,
-    /// Agents that have it.
+    /// The agents affected by the fault.
     pub agents: Vec<String>,
 }
 
-/// Somebody changed a monitor.
+/// A user's change to a monitor.
 #[derive(Debug, Clone, Serialize)]
 pub struct ChangeLine {
     pub at_ms: i64,
     pub monitor: String,
-    /// `edited`, `paused`, `resumed` or `deleted`.
+    /// One of `edited`, `paused`, `resumed` or `deleted`.
     pub what: &'static str,
 }
 
-/// A verdict changed.
+/// A change in a monitor's verdict.
 #[derive(Debug, Clone, Serialize)]
 pub struct VerdictLine {
     pub at_ms: i64,
@@ -79,37 +80,38 @@ pub struct VerdictLine {
     pub from: String,
     pub to: String,
     pub scope: Option<String>,
-    /// Since when, as the product dates it.
+    /// When the new verdict took effect, according to HyperVerge.
     pub since_ms: i64,
-    /// The vote as a sentence.
+    /// A human-readable summary of the region votes.
     pub vote: String,
 }
 
-/// An incident and its life.
+/// An incident and its timeline.
 #[derive(Debug, Clone, Serialize)]
 pub struct IncidentLine {
     pub id: u64,
-    /// `monitor`, `agent` or `region`.
+    /// One of `monitor`, `agent` or `region`.
     pub subject_kind: String,
     pub subject: String,
     pub opened_ms: i64,
     pub resolved_ms: Option<i64>,
-    /// When it began to fail, as the product dates it.
+    /// When the failure started, according to HyperVerge.
     pub started_ms: i64,
-    /// The last, and the widest while it was down.
+    /// The incident's latest verdict.
     pub verdict: String,
     pub scope: String,
+    /// The widest scope that the incident had while it was down.
     pub widest_scope: Option<String>,
     pub severity: String,
     pub cause: Option<String>,
     pub group: Option<u64>,
     pub paged: bool,
     pub events: Vec<EventLine>,
-    /// Where each region stood when it last changed: region and state.
+    /// Each region's state at the incident's last update, keyed by region name.
     pub regions: BTreeMap<String, String>,
 }
 
-/// A line of an incident's timeline.
+/// An entry in an incident's timeline.
 #[derive(Debug, Clone, Serialize)]
 pub struct EventLine {
     pub at_ms: i64,
@@ -120,40 +122,41 @@ pub struct EventLine {
     pub reasons: Vec<String>,
 }
 
-/// Incidents of one cause.
+/// A group of incidents with a common cause.
 #[derive(Debug, Clone, Serialize)]
 pub struct GroupLine {
     pub id: u64,
-    /// `parent`, `certificate`, `host`, `address`, `network` or `region`.
+    /// One of `parent`, `certificate`, `host`, `address`, `network` or `region`.
     pub cause_kind: String,
     pub cause: String,
-    /// Sent only to routes that name incidents below the quorum.
+    /// Whether the group is only sent to routes that explicitly match below-quorum incidents.
     pub quiet: bool,
     pub opened_ms: i64,
     pub resolved_ms: Option<i64>,
     pub members: Vec<u64>,
 }
 
-/// People were notified.
+/// A notification that was sent.
 #[derive(Debug, Clone, Serialize)]
 pub struct PageLine {
     pub at_ms: i64,
-    /// `opened`, `widened` or `resolved`.
+    /// One of `opened`, `widened` or `resolved`.
     pub kind: String,
     pub incident: u64,
     pub group: Option<u64>,
-    /// What it is about: monitors, an agent or a region.
+    /// Names of the monitors, agent or region that the notification is about.
     pub subjects: Vec<String>,
     pub channels: Vec<String>,
     pub summary: String,
-    /// How much of the time until now was waiting for what belongs to it.
+    /// The part of the notification's delay that was spent waiting for related incidents.
     pub group_wait_ms: i64,
     pub opening_included: bool,
-    /// Below quorum, or about HyperVerge itself. Only routes that name it are notified.
+    /// Whether the incident is below quorum or about HyperVerge itself. Only routes that explicitly
+    /// match such incidents are notified.
     pub quiet: bool,
 }
 
-/// People were not notified.
+/// A notification that was suppressed.
 #[derive(Debug, Clone, Serialize)]
 pub struct SuppressedLine {
     pub at_ms: i64,
@@ -162,7 +165,7 @@ pub struct SuppressedLine {
     pub reason: String,
 }
 
-/// An agent lost its vote, or got it back.
+/// Records that an agent lost or regained trust.
 #[derive(Debug, Clone, Serialize)]
 pub struct VoteLine {
     pub at_ms: i64,
@@ -170,31 +173,31 @@ pub struct VoteLine {
     pub lost: bool,
 }
 
-/// How soon a fault was known.
+/// Detection statistics for one fault.
 #[derive(Debug, Clone, Serialize)]
 pub struct Detection {
     pub fault: usize,
     pub kind: String,
-    /// As in [`TruthLine`].
+    /// The fault's effect on the target: `down` or `degraded`.
     #[serde(rename = "hurt")]
     pub failure: &'static str,
     pub from_ms: i64,
     pub until_ms: i64,
-    /// Monitors that fail in as many regions as make a quorum.
+    /// Number of monitors that fail in a quorum of regions.
     pub reach_quorum: usize,
-    /// Of those, how many were known to.
+    /// Number of detectable failures that were actually detected.
     pub detected: usize,
     pub missed: Vec<String>,
-    /// From the fault's begin to the verdict: least, median, most.
+    /// Minimum, median and maximum delay from the start of the fault to the verdict.
     pub verdict_delay_ms: Option<[i64; 3]>,
-    /// From the fault's begin to the first page about it, the group wait taken off.
+    /// Delay from the start of the fault to its first alert, excluding the group wait.
     pub page_delay_ms: Option<i64>,
     pub group_wait_ms: Option<i64>,
-    /// Opening pages about it.
+    /// Number of opening alerts sent for the fault.
     pub pages: usize,
 }
 
-/// Something the scenario expects.
+/// The result of checking one of the scenario's expectations.
 #[derive(Debug, Clone, Serialize)]
 pub struct Expectation {
     pub what: String,

@@ -1,9 +1,9 @@
-//! A report for people: everything in the order of time.
+//! Renders a report as a human-readable timeline.
 
 use super::Report;
 use std::fmt::Write;
 
-/// The report as text.
+/// Renders the report as plain text.
 pub fn table(report: &Report) -> String {
     let mut text = String::new();
     write(&mut text, report).unwrap_or_default();
@@ -18,6 +18,7 @@ fn write(text: &mut String, report: &Report) -> std::fmt::Result {
     for (at, what, line) in lines {
         writeln!(text, "{:>11}  {what:<10} {line}", time(at))?;
     }
+
     if !report.detections.is_empty() {
         writeln!(
             text,
@@ -41,6 +42,7 @@ fn write(text: &mut String, report: &Report) -> std::fmt::Result {
             it.pages
         )?;
     }
+
     let counts = &report.counts;
     writeln!(
         text,
@@ -52,6 +54,7 @@ fn write(text: &mut String, report: &Report) -> std::fmt::Result {
         counts.conflicts,
         counts.events
     )?;
+
     for it in &report.expectations {
         let met = if it.met { "as expected" } else { "NOT AS EXPECTED" };
         writeln!(text, "{met}: {} {} (wanted {})", it.what, it.found, it.wanted)?;
@@ -77,6 +80,7 @@ fn lines(report: &Report) -> Vec<(i64, &'static str, String)> {
         let line = format!("{}: {} to {}{scope}; {}", it.monitor, it.from, it.to, it.vote);
         lines.push((it.at_ms, "verdict", line));
     }
+
     for it in &report.incidents {
         for event in &it.events {
             let line = format!("#{} {}: {}", it.id, event.kind, event.summary);
@@ -104,7 +108,7 @@ fn lines(report: &Report) -> Vec<(i64, &'static str, String)> {
     lines
 }
 
-/// The first few of many names.
+/// Joins `names` with commas, abbreviating long lists.
 fn short(names: &[String]) -> String {
     match names {
         [] => String::new(),
@@ -115,7 +119,7 @@ fn short(names: &[String]) -> String {
     }
 }
 
-/// `1:02:03.456`.
+/// Formats a time as `1:02:03.456`.
 fn time(ms: i64) -> String {
     let seconds = ms / 1_000;
     let (hours, minutes) = (seconds / 3_600, seconds / 60 % 60);

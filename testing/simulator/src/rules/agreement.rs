@@ -1,14 +1,16 @@
-//! As many probes agree as are required, or as are connected if those are fewer.
+//! OneUptime's rule: the required number of probes must agree, or all connected probes if there are
+//! fewer.
 //!
-//! OneUptime (`checkProbeAgreement` in `Common/Server/Utils/Monitor/MonitorResource.ts`
-//! at ab6f409): with every result, the newest result of each connected probe is
-//! judged; what most of them say holds if at least `min(required, connected)` say
-//! it, and with none connected the result speaks alone. `minimumProbeAgreement` is
-//! unset by default: all connected probes must agree. A probe counts as connected
-//! until it has not been heard for three minutes
-//! (`App/FeatureSet/Workers/Jobs/Probe/UpdateConnectionStatus.ts`). A check is tried
-//! three times, a second apart (`PROBE_MONITOR_RETRY_LIMIT`), which is the world's
-//! part: [`crate::world::Retries`].
+//! Based on `checkProbeAgreement` in `Common/Server/Utils/Monitor/MonitorResource.ts` at ab6f409.
+//! Each result triggers an evaluation of the latest result from each connected probe. The majority
+//! state is adopted if at least `min(required, connected)` probes report it. If no probe is
+//! connected, the new result decides on its own. `minimumProbeAgreement` is unset by default, so
+//! all connected probes must agree.
+//!
+//! A probe counts as connected until it has been silent for three minutes
+//! (`App/FeatureSet/Workers/Jobs/Probe/UpdateConnectionStatus.ts`). A check is attempted three
+//! times, one second apart (`PROBE_MONITOR_RETRY_LIMIT`), which [`crate::world::Retries`]
+//! simulates.
 
 use super::{failed, page};
 use crate::control::note::StoredResult;
@@ -17,14 +19,14 @@ use crate::world::cast::{AgentIndex, MonitorIndex, RegionIndex};
 use hyperverge_control_core::notification::NoticeKind;
 use std::collections::{BTreeMap, BTreeSet};
 
-/// How long a probe counts as connected after it was last heard, ms.
+/// How long a probe counts as connected after its last message, in milliseconds.
 const CONNECTED_MS: i64 = 180_000;
 
-/// See the module's head.
+/// OneUptime's probe agreement rule.
 #[derive(Debug)]
 pub struct Agreement {
     name: &'static str,
-    /// As many as the monitor's quorum needs; else all that are connected.
+    /// Whether the monitor's quorum is sufficient. If `false`, all connected probes must agree.
     majority: bool,
     newest: BTreeMap<(MonitorIndex, RegionIndex), bool>,
     heard_at: BTreeMap<AgentIndex, i64>,
@@ -32,12 +34,12 @@ pub struct Agreement {
 }
 
 impl Agreement {
-    /// As it comes: all connected probes must agree.
+    /// Creates the default rule, in which all connected probes must agree.
     pub fn of_all() -> Self {
         Self::new("OneUptime, default", false)
     }
 
-    /// Set to require more than half of the probes.
+    /// Creates a rule in which more than half of the probes must agree.
     pub fn of_majority() -> Self {
         Self::new("OneUptime, majority", true)
     }
@@ -57,7 +59,7 @@ impl Agreement {
         fleet.cast.agents_of(region).filter_map(heard).any(|at| now - at < CONNECTED_MS)
     }
 
-    /// What is agreed, if anything is.
+    /// Returns whether the probes consider the monitor down, or `None` if they don't agree.
     fn agreed(
         &self,
         seen: &StoredResult,
@@ -75,6 +77,7 @@ impl Agreement {
         if connected.is_empty() {
             return Some(fails);
         }
+
         let required = if self.majority { watched.needed } else { connected.len() };
         let says = |what: bool| {
             let said = |region: &&RegionIndex| self.newest.get(&(seen.monitor, **region));

@@ -1,11 +1,12 @@
-//! Grouping of firing alerts into notices.
+//! Models how Alertmanager groups firing alerts into notifications.
 //!
-//! Alertmanager (`docs/configuration.md`, `dispatch/dispatch.go` at 68fb2d5): a new
-//! group waits `group_wait`, 30 s by default, then notifies every `group_interval`,
-//! 5 min by default, if an alert of it was added or resolved. What resolves within
-//! the first wait is never notified. A group without alerts is gone at its next flush.
-//! The documentation's example groups by cluster and alert name; there is one of
-//! each here, so one group.
+//! Based on `docs/configuration.md` and `dispatch/dispatch.go` at 68fb2d5. A new group waits for
+//! `group_wait` (30 seconds by default). It then notifies every `group_interval` (5 minutes by
+//! default) if an alert was added or resolved. Alerts that resolve during the initial wait are
+//! never sent, and an empty group is removed at its next flush.
+//!
+//! The documented example groups by cluster and alert name. The simulation has only one of each, so
+//! there is a single group.
 
 use crate::world::cast::{AgentIndex, MonitorIndex};
 use std::collections::BTreeMap;
@@ -13,34 +14,35 @@ use std::collections::BTreeMap;
 const GROUP_WAIT_MS: i64 = 30_000;
 const GROUP_INTERVAL_MS: i64 = 300_000;
 
-/// An alert by its labels.
+/// The labels that identify an alert.
 pub(super) type Labels = (MonitorIndex, AgentIndex);
 
-/// See the module's head.
+/// An Alertmanager aggregation group.
 #[derive(Debug, Default)]
 pub(super) struct Group {
-    /// With the time at which they fired.
+    /// The firing alerts and the times at which they fired.
     firing: BTreeMap<Labels, i64>,
     notified: BTreeMap<Labels, i64>,
     next_flush: Option<i64>,
 }
 
-/// What a flush tells.
+/// The changes reported when a group is flushed.
 #[derive(Debug, Default, PartialEq, Eq)]
 pub(super) struct Flush {
-    /// Alerts that were not notified before, with the time at which they fired.
+    /// Alerts that have not been sent before, and the times at which they fired.
     pub(super) new: Vec<(Labels, i64)>,
-    /// Nothing fires any more.
+    /// Whether all alerts in the group have resolved.
     pub(super) resolved: bool,
 }
 
 impl Group {
-    /// `firing` is what fires at `now`, with the time since when.
+    /// Replaces the firing alerts and their start times, and flushes the group if it is due.
     pub(super) fn update(&mut self, firing: BTreeMap<Labels, i64>, now: i64) -> Option<Flush> {
         self.firing = firing;
         if self.next_flush.is_none() && !self.firing.is_empty() {
             self.next_flush = Some(now + GROUP_WAIT_MS);
         }
+
         self.next_flush.filter(|at| *at <= now)?;
         self.next_flush = Some(now + GROUP_INTERVAL_MS);
         let new: Vec<(Labels, i64)> = self
@@ -50,6 +52,7 @@ impl Group {
             .map(|(labels, since)| (*labels, *since))
             .collect();
         let resolved = self.firing.is_empty() && !self.notified.is_empty();
+
         self.notified.clone_from(&self.firing);
         if self.firing.is_empty() {
             self.next_flush = None;

@@ -1,12 +1,9 @@
-//! At least half of the monitor's regions have the same status.
+//! openstatus's rule: a monitor adopts a status once at least half of its regions report it.
 //!
-//! openstatus (`apps/workflows/src/checker/index.ts` at 22df52e): a region's check
-//! replaces the region's status; when the regions with that status are at least
-//! half of those the monitor names, the monitor takes it, and an incident opens
-//! with `error` and resolves with `active`. No region's status grows old. A check
-//! is tried up to four times before it counts as failed
-//! (`apps/checker/handlers/checker.go`), which is the world's part:
-//! [`crate::world::Retries`].
+//! Based on `apps/workflows/src/checker/index.ts` at 22df52e. Each check replaces its region's
+//! status, which never expires. An incident opens when the monitor's status becomes `error`, and
+//! resolves when it becomes `active`. A check is attempted up to four times before it counts as
+//! failed (`apps/checker/handlers/checker.go`), which [`crate::world::Retries`] simulates.
 
 use super::{failed, page};
 use crate::control::note::StoredResult;
@@ -15,10 +12,10 @@ use crate::world::cast::{MonitorIndex, RegionIndex};
 use hyperverge_control_core::notification::NoticeKind;
 use std::collections::{BTreeMap, BTreeSet};
 
-/// See the module's head.
+/// Alerts when at least half of a monitor's regions fail.
 #[derive(Debug, Default)]
 pub struct Half {
-    /// Whether a region's newest check failed.
+    /// Whether each region's latest check failed.
     regions: BTreeMap<(MonitorIndex, RegionIndex), bool>,
     down: BTreeSet<MonitorIndex>,
 }
@@ -38,12 +35,14 @@ impl Rule for Half {
         let Some(fails) = failed(seen, now) else { return };
         let monitor = seen.monitor;
         self.regions.insert((monitor, seen.region), fails);
+
         let seats = &fleet.cast.monitors[monitor].seats;
         let same = |region: &&RegionIndex| self.regions.get(&(monitor, **region)) == Some(&fails);
         let affected = seats.iter().filter(same).count();
         if affected * 2 < seats.len() {
             return;
         }
+
         if fails && self.down.insert(monitor) {
             pages.push(page(NoticeKind::Opened, monitor));
         } else if !fails && self.down.remove(&monitor) {

@@ -1,12 +1,12 @@
-//! So many failures in a row, seen from one place.
+//! Rules that alert after consecutive failures from a single location, which is the monitor's first
+//! region.
 //!
-//! - Uptime Kuma 2.5 (`server/model/monitor.js`, `src/pages/EditMonitor.vue` at
-//!   6398a95): `maxretries` is 0 by default, so the first failure is `DOWN` and
-//!   notifies; the first success is `UP`.
-//! - Gatus (`alerting/alert/alert.go`, `watchdog/alerting.go` at 08c4635):
-//!   `failure-threshold` 3, `success-threshold` 2.
+//! In Uptime Kuma 2.5 (`server/model/monitor.js` and `src/pages/EditMonitor.vue` at 6398a95),
+//! `maxretries` defaults to 0. The first failure marks the monitor `DOWN` and notifies, and the
+//! first success marks it `UP`.
 //!
-//! The one place is the region of the monitor's first seat.
+//! In Gatus (`alerting/alert/alert.go` and `watchdog/alerting.go` at 08c4635), `failure-threshold`
+//! is 3 and `success-threshold` is 2.
 
 use super::{CheckReport, page};
 use crate::control::note::StoredResult;
@@ -15,7 +15,7 @@ use crate::world::cast::MonitorIndex;
 use hyperverge_control_core::notification::NoticeKind;
 use std::collections::BTreeMap;
 
-/// See the module's head.
+/// Alerts after a number of consecutive failures in one region.
 #[derive(Debug)]
 pub struct InARow {
     name: &'static str,
@@ -32,12 +32,12 @@ struct Streak {
 }
 
 impl InARow {
-    /// With Uptime Kuma's defaults.
+    /// Creates the rule with Uptime Kuma's default thresholds.
     pub fn uptime_kuma() -> Self {
         Self::new("Uptime Kuma", 1, 1)
     }
 
-    /// With Gatus's defaults.
+    /// Creates the rule with Gatus's default thresholds.
     pub fn gatus() -> Self {
         Self::new("Gatus", 3, 2)
     }
@@ -66,6 +66,7 @@ impl Rule for InARow {
         } else {
             (streak.failures, streak.successes) = (0, streak.successes + 1);
         }
+
         if !streak.down && streak.failures >= self.failures {
             streak.down = true;
             pages.push(page(NoticeKind::Opened, seen.monitor));

@@ -1,16 +1,14 @@
-//! Rules of other monitoring systems, judged over the product's own world.
+//! Alerting rules of other monitoring systems, for comparison with HyperVerge.
 //!
-//! Each file is one system's rule, written from the documentation or source that
-//! its head names, and nothing but the rule: storage, delivery and interface of
-//! those systems are taken as faultless and immediate. What they have in common:
+//! Each module implements one rule, based on the documentation or source code cited in its header.
+//! The systems' storage, delivery and UI are assumed to be reliable and instantaneous. All rules
+//! share these properties:
 //!
-//! - None of them takes late results for news, because none stores them on the
-//!   probe's disk. What is older than [`OLDEST_MS`] when it comes is not seen.
-//! - None of them tells an agent's own fault from its target's: what our agents
-//!   call `agent_fault` is a failure to them.
-//! - An answer that is only slow enough for `warn` is a success.
+//! - Results older than [`MAX_RESULT_AGE_MS`] are ignored, as no probe buffers them on disk.
+//! - `agent_fault` counts as a failure, as no rule tells agent faults from target faults.
+//! - A response that only exceeds the `warn` threshold counts as a success.
 //!
-//! To add one: implement [`Rule`](crate::rule::Rule) in a file here, and name it in
+//! To add a rule, implement [`Rule`](crate::rule::Rule) in a new module and register it in
 //! `compare::contenders`.
 
 mod agreement;
@@ -32,26 +30,27 @@ use crate::world::cast::MonitorIndex;
 use hyperverge_control_core::notification::NoticeKind;
 use hyperverge_protocol::outcome::Outcome;
 
-/// Older results are not seen by rules of systems that do not store them, ms.
+/// Maximum age of a result, in milliseconds, for systems that don't buffer results.
 pub const OLDEST_MS: i64 = 30_000;
 
-/// Whose observations a rule goes by.
+/// Selects the results that a rule uses.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub enum CheckReport {
-    /// Those of the region of the monitor's first seat.
+    /// Only results from the monitor's first region.
     OnePlace,
     Everywhere,
 }
 
 impl CheckReport {
-    /// Whether the check failed; `None` where the rule makes no use of it.
+    /// Returns whether the check failed, or `None` if the rule ignores the result.
     pub fn failed(self, seen: &StoredResult, fleet: &Fleet<'_>, now: i64) -> Option<bool> {
         let first = || fleet.cast.monitors[seen.monitor].seats.first() == Some(&seen.region);
-        failed(seen, now).filter(|_| self == Self::Everywhere || first())
+        if self == Self::Everywhere || first() { failed(seen, now) } else { None }
     }
 }
 
-/// Whether the check failed, as those systems count it; `None` where they never see it.
+/// Returns whether the other systems would count the check as failed, or `None` if they would never
+/// see the result.
 fn failed(seen: &StoredResult, now: i64) -> Option<bool> {
     if now - seen.ended_at > OLDEST_MS {
         return None;
@@ -63,7 +62,7 @@ fn failed(seen: &StoredResult, now: i64) -> Option<bool> {
     }
 }
 
-/// A page about one monitor that waits for nothing.
+/// Creates an alert for one monitor, with no group wait.
 fn page(kind: NoticeKind, monitor: MonitorIndex) -> RulePage {
     RulePage { kind, monitors: vec![monitor], waited: 0 }
 }

@@ -1,11 +1,10 @@
-//! `probe_success == 0` for a minute, and Alertmanager behind it.
+//! A typical Prometheus rule for `blackbox_exporter`, with notifications sent through Alertmanager.
 //!
-//! The rule is the one that is passed around for `blackbox_exporter`
-//! (awesome-prometheus-alerts, `dist/rules/blackbox/blackbox-exporter.yml` at
-//! a853318): `expr: probe_success == 0`, `for: 1m`, one series for each target and
-//! prober. Scrapes are the monitor's checks; rules are evaluated every 15 s, as in
-//! the configuration that Prometheus ships (its built-in default is a minute); a
-//! series without a sample for five minutes is gone.
+//! Based on `dist/rules/blackbox/blackbox-exporter.yml` in awesome-prometheus-alerts at a853318:
+//! `expr: probe_success == 0` and `for: 1m`, with one series per target and prober. Each check
+//! counts as a scrape. Rules are evaluated every 15 seconds, as in the configuration shipped with
+//! Prometheus (the built-in default is one minute). A series disappears after five minutes without
+//! a sample.
 
 use super::alertmanager::{Group, Labels};
 use super::failed;
@@ -18,14 +17,14 @@ const FOR_MS: i64 = 60_000;
 const EVALUATION_MS: i64 = 15_000;
 const LOOKBACK_MS: i64 = 300_000;
 
-/// See the module's head.
+/// Alerts when a probe has been failing for one minute.
 #[derive(Debug, Default)]
 pub struct Prometheus {
-    /// Newest sample: when, and whether the probe failed.
+    /// The latest sample of each series: its time and whether the probe failed.
     samples: BTreeMap<Labels, (i64, bool)>,
-    /// Since when the expression holds.
+    /// When the alert expression became true for each series.
     pending: BTreeMap<Labels, i64>,
-    /// Since when an alert fires.
+    /// When each alert started firing.
     firing: BTreeMap<Labels, i64>,
     evaluated_at: i64,
     group: Group,
@@ -40,6 +39,7 @@ impl Prometheus {
             .filter(|(_, (at, fails))| *fails && now - at < LOOKBACK_MS)
             .map(|(labels, _)| *labels)
             .collect();
+
         self.pending.retain(|labels, _| holds.contains(labels));
         self.firing.retain(|labels, _| holds.contains(labels));
         for labels in holds {
@@ -65,11 +65,14 @@ impl Rule for Prometheus {
         if now - self.evaluated_at >= EVALUATION_MS {
             self.evaluate(now);
         }
+
         let Some(flush) = self.group.update(self.firing.clone(), now) else { return };
         if flush.resolved {
             pages.push(RulePage { kind: NoticeKind::Resolved, monitors: Vec::new(), waited: 0 });
         }
-        // What is known is known since the first of them fired; the rest is waiting.
+
+        // The failure was detected when the first alert fired, so the time since then counts as
+        // group wait.
         let Some(first) = flush.new.iter().map(|(_, since)| *since).min() else { return };
         let monitors: BTreeSet<_> = flush.new.iter().map(|((monitor, _), _)| *monitor).collect();
         pages.push(RulePage {

@@ -1,15 +1,16 @@
-//! More than half of the regions that report have two failures in a row.
+//! uptimepage's rule: more than half of the reporting regions must fail twice in a row.
 //!
-//! uptimepage (`docs/multi-region.md`, `docs/incidents.md`, and its pure decision
-//! `decide_multi`, November 2026): a region fails after `alert_confirmations`
-//! failures in a row (2 by default); the incident opens once more than half of the
-//! regions that delivered results within the evaluation window fail. A region that
-//! falls silent drops out and the threshold is counted anew. It closes when fewer
-//! fail and a region it was counted in has passed as often in a row, or, where all
-//! of those are silent, every region that still reports.
+//! Based on `docs/multi-region.md`, `docs/incidents.md` and the pure function `decide_multi`, as of
+//! November 2026. A region fails after `alert_confirmations` consecutive failures (2 by default).
+//! An incident opens once more than half of the regions that reported within the evaluation window
+//! are failing. A region that stops reporting is excluded, and the threshold is recalculated.
 //!
-//! The documentation does not say how long the window is. Five minutes, or three
-//! intervals if they are longer, is taken here; results count the moment they come.
+//! The incident closes when fewer regions fail and one of its regions has had the same number of
+//! consecutive successes. If none of its regions are reporting, all remaining regions must succeed
+//! instead.
+//!
+//! The length of the window is undocumented, so this model uses five minutes or three intervals,
+//! whichever is longer. Results count as soon as they arrive.
 
 use super::{failed, page};
 use crate::control::note::StoredResult;
@@ -21,11 +22,11 @@ use std::collections::{BTreeMap, BTreeSet};
 const CONFIRMATIONS: u32 = 2;
 const WINDOW_MS: i64 = 300_000;
 
-/// See the module's head.
+/// Alerts when a majority of the reporting regions fail.
 #[derive(Debug, Default)]
 pub struct Reporting {
     regions: BTreeMap<(MonitorIndex, RegionIndex), Region>,
-    /// Open incidents with the regions they were counted in.
+    /// The regions that contributed to each monitor's open incident.
     open: BTreeMap<MonitorIndex, BTreeSet<RegionIndex>>,
 }
 
@@ -34,7 +35,7 @@ struct Region {
     at: i64,
     failures: u32,
     successes: u32,
-    /// Confirmed; `None` while it is not known.
+    /// Whether the region is confirmed down or up, or `None` if neither is confirmed yet.
     down: Option<bool>,
 }
 
@@ -63,6 +64,7 @@ impl Reporting {
         let trailing = |(_, region): &&(RegionIndex, Region)| region.failures >= CONFIRMATIONS;
         let failing: BTreeSet<RegionIndex> =
             reports.iter().filter(trailing).map(|(index, _)| *index).collect();
+
         let Some(counted) = self.open.get_mut(&monitor) else {
             if failing.len() >= quorum {
                 self.open.insert(monitor, failing);
@@ -73,6 +75,7 @@ impl Reporting {
         if failing.len() >= quorum {
             counted.extend(failing);
         }
+
         let down = reports.iter().filter(|(_, region)| region.down == Some(true)).count();
         let is_up = |region: &Region| region.down == Some(false);
         let mut of_outage = reports.iter().filter(|(index, _)| counted.contains(index)).peekable();
@@ -105,7 +108,7 @@ impl Rule for Reporting {
         self.decide(fleet.cast, seen.monitor, now, pages);
     }
 
-    /// Silence alone can move the threshold.
+    /// Re-evaluates all monitors, because a region that stops reporting can change the threshold.
     fn tick(&mut self, fleet: &Fleet<'_>, now: i64, pages: &mut Vec<RulePage>) {
         for monitor in 0..fleet.cast.monitors.len() {
             self.decide(fleet.cast, monitor, now, pages);

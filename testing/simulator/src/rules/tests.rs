@@ -1,4 +1,4 @@
-//! Each rule against what its documentation says of small cases.
+//! Tests each rule against its documented behaviour.
 
 use super::*;
 use crate::random::Random;
@@ -7,7 +7,7 @@ use crate::scenario::read;
 use crate::world::cast::{Cast, RegionIndex};
 use NoticeKind::{Opened, Resolved};
 
-/// Five regions with an agent each, and one monitor of 30 s.
+/// Returns five regions with one agent each, and a monitor with a 30-second interval.
 fn cast() -> Cast {
     let text = r#"
         regions = ["a", "b", "c", "d", "e"]
@@ -17,7 +17,7 @@ fn cast() -> Cast {
     Cast::of(&read(text, "rules").unwrap(), 1)
 }
 
-/// A rule with the fleet it watches.
+/// A rule under test and the fleet that it observes.
 struct Watch<R> {
     rule: R,
     cast: Cast,
@@ -32,7 +32,7 @@ impl<R: Rule> Watch<R> {
         watch
     }
 
-    /// Region `region` saw a failure, or a success.
+    /// Feeds the rule a result from `region` and returns the alerts it sends.
     fn sees(&mut self, region: RegionIndex, fails: bool) -> Vec<NoticeKind> {
         self.now += 1_000;
         let seen = StoredResult {
@@ -49,6 +49,7 @@ impl<R: Rule> Watch<R> {
             dated: true,
             late: false,
         };
+
         let mut pages = Vec::new();
         let fleet = Fleet { cast: &self.cast, connected: &self.connected };
         self.rule.observe(&seen, &fleet, self.now, &mut pages);
@@ -59,7 +60,7 @@ impl<R: Rule> Watch<R> {
         (0..5).flat_map(|region| self.sees(region, fails)).collect()
     }
 
-    /// Seconds pass.
+    /// Advances time and returns the alerts sent in the meantime.
     fn wait(&mut self, seconds: i64) -> Vec<NoticeKind> {
         let mut pages = Vec::new();
         for _ in 0..seconds {
@@ -110,6 +111,7 @@ fn agreement_asks_fewer_when_fewer_are_connected() {
     assert_eq!([watch.sees(0, true), watch.sees(1, true)].concat(), []);
     assert_eq!(watch.sees(2, true), [Opened]);
     assert_eq!(watch.all_see(false), [Resolved]);
+
     watch.wait(1);
     watch.connected = vec![true, false, false, false, false];
     assert_eq!(watch.wait(178), []);
@@ -185,6 +187,7 @@ fn what_comes_late_is_not_seen() {
         dated: true,
         late: true,
     };
+
     let mut pages = Vec::new();
     watch.rule.observe(&seen, &fleet, watch.now, &mut pages);
     assert_eq!(pages, []);

@@ -1,4 +1,4 @@
-//! Monitors that somebody edits, pauses or deletes while the scenario runs.
+//! Monitor edits, pauses and deletions that take place during a scenario.
 
 use super::problems::Problems;
 use super::read::within;
@@ -11,39 +11,40 @@ use hyperverge_protocol::problem::FieldProblem;
 use serde::{Deserialize, Serialize};
 use serde_json::{Map, Value};
 
-/// Fields that can change. The others say how the world answers, which is settled once.
+/// Monitor fields that a scenario can change. The others determine the target's behaviour, which is
+/// fixed at the start.
 const CHANGEABLE: [&str; 8] =
     ["depends_on", "enabled", "interval", "labels", "notify", "policy", "regions", "runbook"];
 
-/// What the file says.
+/// A `[[changes]]` entry in a scenario file.
 #[derive(Debug, Clone, PartialEq, Serialize, Deserialize)]
 #[serde(deny_unknown_fields)]
 pub struct ChangeEntry {
-    /// After the start.
+    /// Time of the change, relative to the start of the run.
     pub at: Span,
-    /// Names; `shop*` and `*` too.
+    /// Monitor names, or patterns such as `shop*` and `*`.
     pub monitors: Vec<String>,
-    /// Fields that take the place of the monitor's own.
+    /// Fields to overwrite in each matching monitor.
     #[serde(default, skip_serializing_if = "Map::is_empty")]
     pub set: Map<String, Value>,
     #[serde(default, skip_serializing_if = "std::ops::Not::not")]
     pub delete: bool,
 }
 
-/// One monitor changes.
+/// A scheduled change to a single monitor.
 #[derive(Debug, Clone, PartialEq)]
 pub struct Change {
-    /// ms after the start.
+    /// Time of the change, in milliseconds since the start of the run.
     pub at: i64,
-    /// Its place among the scenario's monitors.
+    /// Index of the monitor in the scenario.
     pub monitor: usize,
-    /// `None` deletes it.
+    /// The new specification, or `None` to delete the monitor.
     pub spec: Option<MonitorSpec>,
-    /// The place of its entry in the file, from 0.
+    /// Zero-based index of the change's entry in the file.
     pub entry: usize,
 }
 
-/// What happens to which monitor, in the order of time.
+/// Expands `entries` into changes to individual monitors, in chronological order.
 pub(super) fn resolve(
     entries: &[ChangeEntry],
     monitors: &[Monitor],
@@ -51,17 +52,20 @@ pub(super) fn resolve(
     let mut problems = Problems::default();
     let few = entries.len() <= FAULTS;
     problems.unless(few, "changes", format!("must be at most {FAULTS}"));
+
     let mut present: Vec<Option<MonitorSpec>> =
         monitors.iter().map(|monitor| Some(monitor.spec.clone())).collect();
     let mut in_order: Vec<(usize, &ChangeEntry)> =
         entries.iter().enumerate().take(FAULTS).collect();
     in_order.sort_by_key(|(_, entry)| entry.at);
+
     let mut changes = Vec::new();
     for (index, entry) in in_order {
         let place = format!("changes[{index}]");
         if !is_well_formed(entry, &place, &mut problems) {
             continue;
         }
+
         let before = changes.len();
         for (monitor, known) in present.iter_mut().enumerate() {
             let named = |spec: &&mut MonitorSpec| {
@@ -88,10 +92,12 @@ pub(super) fn resolve(
             changes.push(Change { at: ms(entry.at), monitor, spec: next.clone(), entry: index });
             *known = next;
         }
+
         let rule = "change nothing: the monitors do not exist then, or already have these values";
         problems.unless(changes.len() > before, format!("{place}.monitors"), rule);
         check_parents(&present, &place, &mut problems);
     }
+
     let problems = problems.into_list();
     if problems.is_empty() { Ok(changes) } else { Err(problems) }
 }
@@ -109,7 +115,7 @@ fn is_well_formed(entry: &ChangeEntry, place: &str, problems: &mut Problems) -> 
     problems.len() == before
 }
 
-/// The product deletes no monitor on which another depends.
+/// Rejects changes that delete a monitor that another monitor depends on, as the API does.
 fn check_parents(present: &[Option<MonitorSpec>], place: &str, problems: &mut Problems) {
     let there = || present.iter().flatten();
     for child in there() {
@@ -129,7 +135,7 @@ fn edited(spec: &MonitorSpec, set: &Map<String, Value>) -> Result<MonitorSpec, V
 }
 
 impl Scenario {
-    /// The scenario with its monitors as they are in the end, those that were deleted paused.
+    /// Returns the scenario with all changes applied. Deleted monitors are represented as paused.
     pub(super) fn changed(&self) -> Self {
         let mut changed = self.clone();
         for change in &self.changes {

@@ -1,5 +1,5 @@
-//! The rules without which a scenario cannot be run: names that are there, numbers that
-//! are in range. What could be run and would say nothing is for `unused_settings.rs`.
+//! Validates that a scenario can run: referenced names must exist and numbers must be in range.
+//! Valid settings that have no effect are handled in `unused_settings.rs`.
 
 use super::problems::Problems;
 use super::{Bound, Scenario, faults, ms};
@@ -15,7 +15,7 @@ use std::collections::BTreeSet;
 
 const SLUG_RULE: &str = "must be a slug: a-z, 0-9 and -, at most 63";
 
-/// What is wrong with `scenario`.
+/// Returns all validation errors in `scenario`.
 pub(super) fn check(scenario: &Scenario) -> Vec<FieldProblem> {
     let mut problems = Problems::default();
     check_whole(scenario, &mut problems);
@@ -42,6 +42,7 @@ fn check_whole(scenario: &Scenario, problems: &mut Problems) {
     );
     problems.unless(!scenario.monitors.is_empty(), "monitors", "must hold at least one");
     problems.unless(scenario.faults.len() <= FAULTS, "faults", format!("must be at most {FAULTS}"));
+
     let channels = (1..=CHANNELS).contains(&scenario.channels.len());
     problems.unless(channels, "channels", format!("must be from 1 to {CHANNELS}"));
     for (index, name) in scenario.channels.iter().enumerate() {
@@ -101,7 +102,7 @@ fn check_changes(scenario: &Scenario, problems: &mut Problems) {
     }
 }
 
-/// What monitors can name.
+/// The names that a monitor can refer to.
 struct Names<'a> {
     regions: BTreeSet<&'a str>,
     monitors: BTreeSet<&'a str>,
@@ -123,6 +124,7 @@ impl<'a> Names<'a> {
         problems.unless_known(spec.notify.iter(), &self.channels, &format!("{place}.notify"));
         let parents = spec.depends_on.iter();
         problems.unless_known(parents, &self.monitors, &format!("{place}.depends_on"));
+
         let seats = if spec.every_region() { self.regions.len() } else { spec.regions.len() };
         let fits = match spec.policy.quorum {
             Quorum::Count(count) => count as usize <= seats,
@@ -133,7 +135,7 @@ impl<'a> Names<'a> {
     }
 }
 
-/// Routes name channels that are there.
+/// Validates each route and checks that its channels exist.
 fn check_routes(scenario: &Scenario, problems: &mut Problems) {
     let channels: BTreeSet<&str> = scenario.channels.iter().map(String::as_str).collect();
     for (index, route) in scenario.routes.iter().enumerate() {
@@ -148,7 +150,8 @@ fn check_routes(scenario: &Scenario, problems: &mut Problems) {
     }
 }
 
-/// Silences and windows keep the product's rules and name monitors that are there.
+/// Validates silences and maintenance windows as the API does, and checks that their monitors
+/// exist.
 fn check_suppressions(scenario: &Scenario, problems: &mut Problems) {
     let monitors: BTreeSet<&str> = scenario.monitors.iter().map(|it| it.name()).collect();
     for (place, entry) in scenario.suppressions() {
@@ -165,7 +168,9 @@ fn check_suppressions(scenario: &Scenario, problems: &mut Problems) {
         if !in_range {
             continue;
         }
-        // The text of both kinds is `name` here, as of a maintenance window.
+
+        // Validate both kinds as maintenance windows, because scenarios use the `name` field for
+        // both.
         for own in suppression(SuppressionKind::Maintenance, entry, SuppressionId::nil())
             .check(Timestamp::UNIX_EPOCH)
         {

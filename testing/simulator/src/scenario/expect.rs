@@ -1,20 +1,20 @@
-//! What a scenario says must come out, for tests and for whoever tries a policy.
+//! The expected outcome of a scenario, for use in tests and when trying out a policy.
 
 use hyperverge_protocol::duration::Span;
 use serde::{Deserialize, Serialize};
 
-/// Counts of what a run showed; an absent field is not looked at.
+/// The expected counts for a run. Omitted fields are not checked.
 #[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(deny_unknown_fields, default)]
 pub struct Expect {
-    /// Notices that something began.
+    /// Expected number of opening notifications.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub opened: Option<Bound>,
     #[serde(skip_serializing_if = "Option::is_none")]
     pub widened: Option<Bound>,
     #[serde(skip_serializing_if = "Option::is_none")]
     pub resolved: Option<Bound>,
-    /// Incidents about monitors, those below the quorum too.
+    /// Expected number of monitor incidents, including those below quorum.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub monitor_incidents: Option<Bound>,
     #[serde(skip_serializing_if = "Option::is_none")]
@@ -23,14 +23,13 @@ pub struct Expect {
     pub region_incidents: Option<Bound>,
     #[serde(skip_serializing_if = "Option::is_none")]
     pub groups: Option<Bound>,
-    /// Every fault that reaches a quorum is known at most this long after it began,
-    /// the group wait not counted.
+    /// Maximum time to detect each fault that reaches a quorum, excluding the group wait.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub detected_within: Option<Span>,
 }
 
 impl Expect {
-    /// Every count with its name.
+    /// Returns each expected count with its field name.
     pub(crate) fn bounds(&self) -> [(&'static str, Option<Bound>); 7] {
         [
             ("opened", self.opened),
@@ -44,7 +43,7 @@ impl Expect {
     }
 }
 
-/// A number, or the least and the most: `1`, `[1, 3]`.
+/// An exact count, such as `1`, or an inclusive range, such as `[1, 3]`.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(untagged, expecting = "must be a number, or [least, most]")]
 pub enum Bound {
@@ -53,7 +52,7 @@ pub enum Bound {
 }
 
 impl Bound {
-    /// Whether `count` is as expected.
+    /// Returns `true` if `count` meets the expectation.
     pub fn allows(self, count: usize) -> bool {
         match self {
             Self::Exactly(wanted) => count == wanted,

@@ -1,58 +1,58 @@
-//! One line of the timeline: what breaks, for whom, from when to when.
+//! Fault definitions, which specify the kind, targets and timing of each injected fault.
 
 use super::ms;
 use hyperverge_protocol::duration::Span;
 use serde::{Deserialize, Serialize};
 
-/// What breaks.
+/// The kind of fault to inject.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize)]
 #[serde(rename_all = "snake_case")]
 pub enum FaultKind {
-    /// Connections are refused.
+    /// The target refuses connections.
     Refuse,
-    /// Nothing answers: every check lasts until its timeout.
+    /// The target never responds, so every check times out.
     Hang,
-    /// Connections break within the answer.
+    /// The target resets the connection during the response.
     Reset,
-    /// The answer is 500.
+    /// The target returns HTTP 500.
     Status,
-    /// Every answer takes `latency` longer.
+    /// Every response is delayed by `latency`.
     Slow,
-    /// The certificate is expired; only where TLS is spoken.
+    /// The target's certificate has expired. Only affects monitors that use TLS.
     Certificate,
-    /// The name does not exist any more.
+    /// The target's DNS name no longer exists.
     Name,
-    /// Refused for `down`, well for `up`, and so on.
+    /// The target alternates between refusing connections for `down` and being healthy for `up`.
     Flap,
-    /// The agents' resolvers answer SERVFAIL for every name.
+    /// The agents' DNS resolvers return SERVFAIL for every name.
     AgentDns,
-    /// The agents' resolvers do not answer; the agents notice that it is their own.
+    /// The agents' DNS resolvers don't respond, which the agents recognise as a local fault.
     AgentResolver,
-    /// Nothing gets out of the agents' hosts but the link.
+    /// All outbound traffic from the agents is blocked, except to the control plane.
     AgentEgress,
-    /// The agents' processes end and start again afterwards; `reboot` for the host.
+    /// The agents crash, and restart when the fault ends. With `reboot`, their hosts restart too.
     AgentCrash,
-    /// The agents' hosts sleep.
+    /// The agents' hosts are suspended.
     AgentSuspend,
-    /// The agents' wall clocks are set by `by`.
+    /// The agents' wall clocks jump by the offset given in `by`.
     AgentClock,
-    /// Nothing passes between the agents and the control plane.
+    /// All traffic between the agents and the control plane is dropped.
     Partition,
-    /// Messages of the agents take `delay` longer.
+    /// Messages between the agents and the control plane are delayed by `delay`.
     LinkDelay,
-    /// The share `loss` of the agents' packets is lost.
+    /// The fraction of the agents' packets given by `loss` is dropped.
     LinkLoss,
-    /// A replica ends, or every one, and starts again afterwards.
+    /// One or all replicas crash, and restart when the fault ends.
     ControlCrash,
-    /// A replica stands still, or every one.
+    /// One or all replicas are paused.
     ControlPause,
-    /// The database takes no transactions.
+    /// The database is unavailable.
     Database,
-    /// The database's clock is set by `by`.
+    /// The database clock jumps by the offset given in `by`.
     ControlClock,
 }
 
-/// Whose trouble a fault is.
+/// The part of the system that a fault affects.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub enum Side {
     Target,
@@ -62,7 +62,7 @@ pub enum Side {
 }
 
 impl FaultKind {
-    /// Whose trouble it is.
+    /// Returns the part of the system that this fault affects.
     pub fn side(self) -> Side {
         match self {
             Self::Refuse | Self::Hang | Self::Reset | Self::Status | Self::Slow => Side::Target,
@@ -76,12 +76,12 @@ impl FaultKind {
         }
     }
 
-    /// Whether it happens at one moment rather than for a while.
+    /// Returns `true` if the fault is a single event with no duration.
     pub fn is_moment(self) -> bool {
         matches!(self, Self::AgentClock | Self::ControlClock)
     }
 
-    /// The word in a scenario.
+    /// Returns the name used in scenario files.
     pub fn as_str(self) -> String {
         match serde_json::to_value(self) {
             Ok(serde_json::Value::String(word)) => word,
@@ -90,64 +90,65 @@ impl FaultKind {
     }
 }
 
-/// A fault, with its true extent.
+/// A fault as specified in a scenario file.
 #[derive(Debug, Clone, PartialEq, Serialize, Deserialize)]
 #[serde(deny_unknown_fields)]
 pub struct Fault {
     pub kind: FaultKind,
-    /// After the start.
+    /// Start time of the fault, relative to the start of the run.
     pub at: Span,
-    /// How long.
     #[serde(rename = "for", default, skip_serializing_if = "Option::is_none")]
     pub lasts: Option<Span>,
-    /// Names of monitors; `*` at the end stands for any rest.
+    /// Names of the affected monitors. A trailing `*` matches any suffix.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     pub monitors: Vec<String>,
-    /// Hosts of targets.
+    /// Host names of the affected targets.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     pub hosts: Vec<String>,
-    /// Addresses, or beginnings of them: `192.0.2.`.
+    /// IP addresses of the affected targets, or prefixes such as `192.0.2.`.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     pub networks: Vec<String>,
-    /// Regions that see it (targets) or whose agents have it; none: all.
+    /// The regions that observe a target fault, or whose agents are affected. Empty means all
+    /// regions.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     pub regions: Vec<String>,
-    /// Providers whose regions do.
+    /// Network providers whose regions are affected.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     pub providers: Vec<String>,
-    /// Agents that have it.
+    /// Names of the affected agents.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     pub agents: Vec<String>,
-    /// The share of requests that are hit, above 0 to 1.
+    /// Fraction of requests affected. Must be greater than 0 and at most 1.
     #[serde(default = "whole", skip_serializing_if = "is_whole")]
     pub share: f64,
-    /// `slow`: how much longer.
+    /// Extra response time, for `slow` faults.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub latency: Option<Span>,
-    /// `flap`: how long it is down, and up, in turn.
+    /// Length of each failing phase, for `flap` faults.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub down: Option<Span>,
+    /// Length of each healthy phase, for `flap` faults.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub up: Option<Span>,
-    /// `link_delay`: how much longer.
+    /// Extra message delay, for `link_delay` faults.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub delay: Option<Span>,
-    /// `link_loss`: the share of packets.
+    /// Fraction of packets dropped, for `link_loss` faults.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub loss: Option<f64>,
-    /// Clocks: `30s` or `-30s`.
+    /// The offset for clock faults, such as `30s` or `-30s`.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub by: Option<String>,
-    /// Which replica, from 1; none: all.
+    /// One-based number of the affected replica, or `None` for all replicas.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub replica: Option<u32>,
-    /// `agent_crash`: the whole host starts anew.
+    /// Whether an `agent_crash` fault reboots the whole host.
     #[serde(default, skip_serializing_if = "std::ops::Not::not")]
     pub reboot: bool,
 }
 
 impl Fault {
-    /// A fault that names nobody yet.
+    /// Creates a fault with no selectors or parameters.
     pub fn new(kind: FaultKind, at: Span) -> Self {
         Self {
             kind,
@@ -171,22 +172,22 @@ impl Fault {
         }
     }
 
-    /// When it begins, ms.
+    /// Returns the start time in milliseconds.
     pub fn from(&self) -> i64 {
         ms(self.at)
     }
 
-    /// When it is over, ms.
+    /// Returns the end time in milliseconds.
     pub fn until(&self) -> i64 {
         self.from().saturating_add(self.lasts.map_or(0, ms))
     }
 
-    /// Whether it is on at `at`, ms.
+    /// Returns `true` if the fault is active `at` milliseconds into the run.
     pub fn is_on(&self, at: i64) -> bool {
         (self.from()..self.until()).contains(&at)
     }
 
-    /// The step of a clock, ms.
+    /// Returns the signed offset of a clock fault, in milliseconds.
     pub fn step(&self) -> Option<i64> {
         let text = self.by.as_deref()?;
         match text.strip_prefix('-') {

@@ -1,4 +1,5 @@
-//! The rules of faults: words that their kind takes, names that are there, numbers in range.
+//! Validates faults: keys must apply to the fault's kind, names must exist and numbers must be in
+//! range.
 
 use super::problems::Problems;
 use super::{Fault, FaultKind, Scenario, Side, ms};
@@ -6,14 +7,14 @@ use crate::limits::DURATION_MS;
 use hyperverge_protocol::duration::Span;
 use std::collections::BTreeSet;
 
-/// Longest of what makes answers later, ms: far beyond any timeout.
+/// Maximum extra response time, in milliseconds. This is far longer than any timeout.
 const LATENCY_MS: i64 = 3_600_000;
-/// Longest of what a link may delay messages by, ms; beyond it connections would break.
+/// Maximum link delay, in milliseconds. Longer delays would break connections.
 const DELAY_MS: i64 = 10_000;
-/// Furthest that a clock may be set, ms; a run must be able to wait for it.
+/// Maximum clock step, in milliseconds. A run must be long enough for the clock to catch up.
 pub(super) const STEP_MS: i64 = 86_400_000;
 
-/// Every broken rule of every fault.
+/// Validates all of the scenario's faults.
 pub(super) fn check(scenario: &Scenario, problems: &mut Problems) {
     let names = Names::of(scenario);
     for (index, fault) in scenario.faults.iter().enumerate() {
@@ -25,11 +26,12 @@ pub(super) fn check(scenario: &Scenario, problems: &mut Problems) {
     }
 }
 
-/// A word that the kind does not read is refused, one that it needs must be there.
+/// Checks that the fault has all keys that its kind requires, and none that it doesn't support.
 fn check_words(fault: &Fault, place: &str, problems: &mut Problems) {
     let kind = fault.kind.as_str();
     for (word, given) in fault.given() {
-        // Made-up scenarios draw a replica for whatever is the control plane's.
+        // Tolerate `replica` on all control plane faults, because the scenario generator may set
+        // it.
         let drawn = word == "replica" && fault.kind.side() == Side::Control;
         let rule = match (word, fault.kind.side()) {
             ("agents", Side::Target) => format!("is not for `{kind}`; name regions"),
@@ -40,6 +42,7 @@ fn check_words(fault: &Fault, place: &str, problems: &mut Problems) {
         };
         let fits = !given || fault.kind.takes(word) || drawn;
         problems.unless(fits, format!("{place}.{word}"), rule);
+
         let there = given || !fault.kind.needs(word);
         let rule = match word {
             "for" => "must say how long it lasts".to_owned(),
@@ -47,6 +50,7 @@ fn check_words(fault: &Fault, place: &str, problems: &mut Problems) {
         };
         problems.unless(there, format!("{place}.{word}"), rule);
     }
+
     let somebody = !fault.monitors.is_empty() || !fault.hosts.is_empty();
     problems.unless(
         fault.kind.side() != Side::Target || somebody || !fault.networks.is_empty(),
@@ -67,6 +71,7 @@ fn check_numbers(scenario: &Scenario, fault: &Fault, place: &str, problems: &mut
     problems.unless(share, field("share"), "must be above 0 and at most 1");
     let loss = fault.loss.is_none_or(|loss| loss > 0.0 && loss < 1.0);
     problems.unless(loss, field("loss"), "must be above 0 and below 1");
+
     let within =
         |span: Option<Span>, most: i64| span.is_none_or(|span| (1..=most).contains(&ms(span)));
     let spans = [
@@ -78,6 +83,7 @@ fn check_numbers(scenario: &Scenario, fault: &Fault, place: &str, problems: &mut
     for (name, holds, rule) in spans {
         problems.unless(holds, field(name), rule);
     }
+
     let step = fault.step().is_some_and(|step| step != 0 && step.abs() <= STEP_MS);
     problems.unless(
         fault.by.is_none() || step,
@@ -89,7 +95,7 @@ fn check_numbers(scenario: &Scenario, fault: &Fault, place: &str, problems: &mut
     problems.unless(replica, field("replica"), "must be one of control.replicas, from 1");
 }
 
-/// The names that faults may use.
+/// The names that a fault can refer to.
 struct Names<'a> {
     monitors: BTreeSet<&'a str>,
     hosts: BTreeSet<&'a str>,
@@ -126,7 +132,7 @@ fn check_names(fault: &Fault, names: &Names<'_>, place: &str, problems: &mut Pro
 }
 
 impl FaultKind {
-    /// Whether a fault of this kind reads `word`.
+    /// Returns `true` if faults of this kind support `key`.
     pub(super) fn takes(self, word: &str) -> bool {
         match word {
             "monitors" | "hosts" | "networks" | "share" => self.side() == Side::Target,
@@ -144,7 +150,7 @@ impl FaultKind {
         }
     }
 
-    /// Whether it says nothing without `word`.
+    /// Returns `true` if faults of this kind require `key`.
     fn needs(self, word: &str) -> bool {
         matches!(word, "for" | "by" | "latency" | "down" | "up" | "delay" | "loss")
             && self.takes(word)
@@ -152,7 +158,7 @@ impl FaultKind {
 }
 
 impl Fault {
-    /// Every word that only some kinds read, and whether it was given.
+    /// Returns each kind-specific key and whether it is set.
     pub(super) fn given(&self) -> [(&'static str, bool); 16] {
         [
             ("for", self.lasts.is_some()),

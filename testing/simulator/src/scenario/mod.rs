@@ -1,13 +1,12 @@
-//! What a scenario file says: testing/simulator/README.md is written from this.
+//! The scenario file format, as documented in `testing/simulator/README.md`.
 //!
-//! The shapes are what people write; [`read()`](read::read) turns a file into a [`Scenario`]
-//! or into every problem at once, each naming its field and its rule. What somebody wrote
-//! is read with [`read_written()`](read::read_written), which refuses whatever would have
-//! no effect as well: it was meant to have one.
+//! [`read()`](read::read) parses a file into a [`Scenario`], or returns all validation errors at
+//! once, each with its field and rule. For handwritten files, [`read_strict()`](read::read_strict)
+//! also rejects settings that have no effect, because they are probably mistakes.
 //!
-//! To add a kind of fault: a variant of [`FaultKind`], its words in `faults.rs`,
-//! what it does in `world/truth.rs` (targets) or `world/trouble.rs` (ours), and a file under
-//! `testing/simulator/scenarios` that shows it.
+//! To add a kind of fault, add a variant to [`FaultKind`] and its keys to `faults.rs`. Implement it
+//! in `world/truth.rs` (target faults) or `world/faults.rs` (infrastructure faults), and add an
+//! example to `testing/simulator/scenarios`.
 
 mod changes;
 mod check;
@@ -33,34 +32,34 @@ pub use expect::{Bound, Expect};
 pub use fault::{Fault, FaultKind, Side};
 pub use read::{Unreadable, read, read_written};
 
-/// A scenario file.
+/// The contents of a scenario file, before validation.
 #[derive(Debug, Clone, Serialize, Deserialize)]
 #[serde(deny_unknown_fields)]
 pub struct File {
-    /// For people; the file's name without one.
+    /// Display name of the scenario. Defaults to the file name.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub name: Option<String>,
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub description: Option<String>,
     #[serde(default = "one")]
     pub seed: u64,
-    /// How long it runs; absent: `settle` longer than the last fault.
+    /// Length of the run. By default, the run ends `settle` after the last fault.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub duration: Option<Span>,
-    /// How long after the last fault everything must be at rest; absent: 15 minutes, or
-    /// what the policies need where that is longer.
+    /// Time after the last fault by which the system must have settled. Defaults to 15 minutes, or
+    /// longer if the monitors' policies require it.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub settle: Option<Span>,
-    /// Names, or tables with a name and more.
+    /// The regions, each given as a name or as a table of settings.
     pub regions: Vec<RegionEntry>,
-    /// As `POST /monitors` takes them, with a few words more.
+    /// Monitors in the format of `POST /monitors`, plus a few simulator-specific keys.
     pub monitors: Vec<Map<String, Value>>,
-    /// Channels that monitors and routes may name; the first is the organisation's default.
+    /// Channels that monitors and routes can refer to. The first is the organisation's default.
     #[serde(default = "channels")]
     pub channels: Vec<String>,
     #[serde(default)]
     pub control: Control,
-    /// As `POST /routes` takes them.
+    /// Routes in the format of `POST /routes`.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     pub routes: Vec<Route>,
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
@@ -69,7 +68,7 @@ pub struct File {
     pub maintenance_windows: Vec<SuppressionEntry>,
     #[serde(default)]
     pub faults: Vec<Fault>,
-    /// What somebody does to monitors meanwhile.
+    /// Changes made to monitors during the run.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     pub changes: Vec<ChangeEntry>,
     #[serde(default, skip_serializing_if = "Option::is_none")]
@@ -80,7 +79,7 @@ pub struct File {
 #[derive(Debug, Clone, PartialEq, Serialize, Deserialize)]
 #[serde(deny_unknown_fields)]
 pub struct SuppressionEntry {
-    /// Why.
+    /// The reason for the suppression.
     #[serde(default = "unnamed")]
     pub name: String,
     pub matchers: Matchers,
@@ -89,7 +88,7 @@ pub struct SuppressionEntry {
     pub lasts: Span,
 }
 
-/// A region, as a name or in full.
+/// A region, given as a name or as a table of settings.
 #[derive(Debug, Clone, Serialize, Deserialize)]
 #[serde(untagged, expecting = "must be a name, or a table with a name")]
 pub enum RegionEntry {
@@ -97,34 +96,34 @@ pub enum RegionEntry {
     Full(Map<String, Value>),
 }
 
-/// A region with its agents.
+/// The configuration of a region and its agents.
 #[derive(Debug, Clone, PartialEq, Serialize, Deserialize)]
 #[serde(deny_unknown_fields)]
 pub struct Region {
     pub name: String,
-    /// They are called after the region, with a number: `eu-west-1`.
+    /// Number of agents. Agents are named after their region, for example `eu-west-1`.
     #[serde(default = "one_agent")]
     pub agents: u32,
-    /// Whose network it is in; faults can name it.
+    /// The region's network provider, which faults can use to select regions.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub provider: Option<String>,
-    /// One way between its agents and the control plane.
+    /// One-way latency between the region's agents and the control plane.
     #[serde(default = "delay")]
     pub delay: Span,
-    /// The share of packets that are lost on that way, 0 to below 1.
+    /// Packet loss rate between the agents and the control plane, in the range `0.0..1.0`.
     #[serde(default)]
     pub loss: f64,
 }
 
-/// The control plane.
+/// Settings for the simulated control plane.
 #[derive(Debug, Clone, PartialEq, Serialize, Deserialize)]
 #[serde(deny_unknown_fields, default)]
 pub struct Control {
-    /// Processes that share one database, 1 to 5.
+    /// Number of replicas sharing the database, from 1 to 5.
     pub replicas: u32,
-    /// How long an opening waits for what belongs to it.
+    /// How long an opening notification waits for related incidents.
     pub group_wait: Span,
-    /// Longest time of a transaction; each takes from 1 ms to this.
+    /// Maximum duration of a transaction. Each takes a random time between 1 ms and this value.
     pub transaction: Span,
 }
 
@@ -134,51 +133,51 @@ impl Default for Control {
     }
 }
 
-/// A monitor with what the world knows of its target.
+/// A monitor and the properties of its simulated target.
 #[derive(Debug, Clone, PartialEq)]
 pub struct Monitor {
     pub spec: MonitorSpec,
-    /// The host in its target.
+    /// The host part of the target.
     pub host: String,
-    /// What the host's name resolves to.
+    /// The IP address that the host resolves to.
     pub address: String,
-    /// What it identifies itself with: monitors may share one.
+    /// Identifies the target's TLS certificate, which several monitors can share.
     pub certificate: String,
-    /// The place of its entry in the file, from 0.
+    /// Zero-based index of the monitor's entry in the file.
     pub entry: usize,
 }
 
 impl Monitor {
-    /// Its name.
+    /// Returns the monitor's name.
     pub fn name(&self) -> &str {
         &self.spec.name
     }
 
-    /// Where the file says it.
+    /// Returns the path of the monitor's entry, for use in error messages.
     fn place(&self) -> String {
         format!("monitors[{}]", self.entry)
     }
 
-    /// Whether a check of it shakes hands by TLS.
+    /// Returns `true` if checks perform a TLS handshake.
     pub fn speaks_tls(&self) -> bool {
         self.spec.kind == Kind::Tls || self.spec.target.starts_with("https://")
     }
 
-    /// Whether its host is a name that must be looked up.
+    /// Returns `true` if the host is a DNS name rather than an IP address.
     pub fn has_name(&self) -> bool {
         self.host.parse::<IpAddr>().is_err()
     }
 }
 
-/// A scenario that can be run.
+/// A validated scenario, ready to run.
 #[derive(Debug, Clone)]
 pub struct Scenario {
     pub name: String,
     pub description: String,
     pub seed: u64,
-    /// ms.
+    /// Length of the run, in milliseconds.
     pub duration: i64,
-    /// ms.
+    /// Time allowed for the system to settle after the last fault, in milliseconds.
     pub settle: i64,
     pub regions: Vec<Region>,
     pub monitors: Vec<Monitor>,
@@ -188,21 +187,21 @@ pub struct Scenario {
     pub silences: Vec<SuppressionEntry>,
     pub maintenance_windows: Vec<SuppressionEntry>,
     pub faults: Vec<Fault>,
-    /// In the order of time.
+    /// Monitor changes in chronological order.
     pub changes: Vec<Change>,
     pub expect: Option<Expect>,
-    /// What it was read from.
+    /// The file that the scenario was parsed from.
     pub file: File,
 }
 
 impl Scenario {
-    /// The text of a file that can be read as what somebody wrote: what was made up and has
-    /// no effect is left out.
+    /// Serialises the scenario as TOML. Generated settings that have no effect are omitted, so that
+    /// the output passes strict validation.
     pub fn text(&self) -> String {
         toml::to_string(&unused_settings::without(self)).unwrap_or_default()
     }
 
-    /// Silences and maintenance windows, each with its place in the file.
+    /// Returns all silences and maintenance windows with their field paths.
     fn suppressions(&self) -> impl Iterator<Item = (String, &SuppressionEntry)> {
         let silences = self.silences.iter().enumerate();
         let windows = self.maintenance_windows.iter().enumerate();
@@ -210,7 +209,8 @@ impl Scenario {
         silences.chain(windows.map(|(index, it)| (format!("maintenance_windows[{index}]"), it)))
     }
 
-    /// When the last fault is over and the last monitor was changed, ms.
+    /// Returns the time, in milliseconds, by which all faults have ended and all changes have been
+    /// made.
     pub fn rests_from(&self) -> i64 {
         rests_from(&self.file)
     }
@@ -221,7 +221,7 @@ fn rests_from(file: &File) -> i64 {
     faults.chain(file.changes.iter().map(|change| ms(change.at))).max().unwrap_or(0)
 }
 
-/// Whole milliseconds.
+/// Converts a span to whole milliseconds.
 pub fn ms(span: Span) -> i64 {
     i64::try_from(span.as_millis()).unwrap_or(i64::MAX)
 }

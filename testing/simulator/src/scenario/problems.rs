@@ -1,28 +1,29 @@
-//! What is wrong with a scenario, gathered: every broken rule with the key it is about.
+//! Collects a scenario's validation errors, each with the field that it concerns.
 
 use hyperverge_protocol::problem::FieldProblem;
 use std::collections::BTreeSet;
 
-/// See the module's head.
+/// A list of validation errors without duplicates.
 #[derive(Debug, Default)]
 pub(super) struct Problems(Vec<FieldProblem>);
 
 impl Problems {
-    /// `field` breaks `rule`, unless it holds.
+    /// Records that `field` violates `rule` if `condition` is false.
     pub(super) fn unless(&mut self, holds: bool, field: impl AsRef<str>, rule: impl Into<String>) {
         if !holds {
             self.add(FieldProblem::new(field, rule));
         }
     }
 
-    /// One entry makes many monitors, and says what is wrong with them once.
+    /// Adds an error. Duplicates are ignored, because one entry can expand to many monitors with
+    /// the same error.
     pub(super) fn add(&mut self, problem: FieldProblem) {
         if !self.0.contains(&problem) {
             self.0.push(problem);
         }
     }
 
-    /// Each name in `given` must be one of `known`.
+    /// Records an error for each name that is not in `known`.
     pub(super) fn unless_known<'a>(
         &mut self,
         given: impl Iterator<Item = &'a String>,
@@ -38,18 +39,18 @@ impl Problems {
         }
     }
 
-    /// How many there are.
+    /// Returns the number of errors.
     pub(super) fn len(&self) -> usize {
         self.0.len()
     }
 
-    /// All of them, in the order in which they were found.
+    /// Returns the errors in the order in which they were added.
     pub(super) fn into_list(self) -> Vec<FieldProblem> {
         self.0
     }
 }
 
-/// The known word that `name` was probably meant to be.
+/// Returns the known name that `name` is most likely a misspelling of.
 pub(super) fn nearest<'a>(name: &str, known: impl Iterator<Item = &'a str>) -> Option<&'a str> {
     known
         .map(|word| (strsim::damerau_levenshtein(word, name), word))

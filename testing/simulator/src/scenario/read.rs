@@ -1,4 +1,4 @@
-//! From a file's text to a scenario, or to everything that is wrong with it.
+//! Parses and validates scenario files.
 
 use super::problems::nearest;
 use super::{
@@ -10,7 +10,7 @@ use hyperverge_protocol::monitor::MonitorSpec;
 use hyperverge_protocol::problem::FieldProblem;
 use serde_json::{Map, Value};
 
-/// Why a scenario cannot be run.
+/// An error from parsing or validating a scenario.
 #[derive(Debug, Clone, PartialEq, Eq, thiserror::Error)]
 pub enum Unreadable {
     #[error("not valid TOML: {0}")]
@@ -19,18 +19,19 @@ pub enum Unreadable {
     Problems(Vec<FieldProblem>),
 }
 
-/// Words of a monitor that the product does not know: the world's.
+/// Monitor keys that only exist in the simulator.
 const WORLD_WORDS: [&str; 4] = ["address", "certificate", "copies", "hosts"];
 
-/// Reads what somebody wrote: whatever would have no effect is refused too.
+/// Parses a handwritten scenario, also rejecting settings that have no effect.
 pub fn read_written(text: &str, name: &str) -> Result<Scenario, Unreadable> {
     let scenario = read(text, name)?;
     let problems = unused_settings::check(&scenario);
     if problems.is_empty() { Ok(scenario) } else { Err(Unreadable::Problems(problems)) }
 }
 
-/// Reads a scenario that can be run; `name` where it gives none. What is made up by chance
-/// may hold what has no effect.
+/// Parses and validates a scenario, using `name` if the file doesn't specify one.
+///
+/// Settings that have no effect are allowed, because generated scenarios may contain them.
 pub fn read(text: &str, name: &str) -> Result<Scenario, Unreadable> {
     let table: toml::Table =
         text.parse().map_err(|error: toml::de::Error| Unreadable::Syntax(error.to_string()))?;
@@ -39,7 +40,7 @@ pub fn read(text: &str, name: &str) -> Result<Scenario, Unreadable> {
     resolve(file, name)
 }
 
-/// Resolves what the file only names.
+/// Expands the file's entries, applies defaults and validates the result.
 fn resolve(file: File, name: &str) -> Result<Scenario, Unreadable> {
     let mut problems = Vec::new();
     let regions = regions(&file.regions, &mut problems);
@@ -47,6 +48,7 @@ fn resolve(file: File, name: &str) -> Result<Scenario, Unreadable> {
     if !problems.is_empty() {
         return Err(Unreadable::Problems(problems));
     }
+
     let changes = changes::resolve(&file.changes, &monitors).map_err(Unreadable::Problems)?;
     let mut scenario = Scenario {
         changes,
@@ -66,11 +68,13 @@ fn resolve(file: File, name: &str) -> Result<Scenario, Unreadable> {
         expect: file.expect.clone(),
         file,
     };
+
     scenario.settle = scenario.file.settle.map_or_else(|| rest::usual(&scenario), ms);
     scenario.duration = match scenario.file.duration {
         Some(duration) => ms(duration),
         None => scenario.rests_from().saturating_add(scenario.settle),
     };
+
     let problems = check::check(&scenario);
     if problems.is_empty() { Ok(scenario) } else { Err(Unreadable::Problems(problems)) }
 }
@@ -120,13 +124,14 @@ fn monitors(entries: &[Map<String, Value>], problems: &mut Vec<FieldProblem>) ->
     monitors
 }
 
-/// One entry, the `place`th, and its copies.
+/// Expands a `[[monitors]]` entry into one monitor per copy.
 fn monitor(entry: &Map<String, Value>, place: usize) -> Result<Vec<Monitor>, Vec<FieldProblem>> {
     let mut entry = entry.clone();
     let address = word(&mut entry, "address")?;
     let certificate = word(&mut entry, "certificate")?;
     let copies = number(&mut entry, "copies")?;
     let hosts = number(&mut entry, "hosts")?.unwrap_or(1).max(1);
+
     if copies.is_some_and(|copies| copies == 0 || copies > MONITORS as u64) {
         let rule = format!("must be from 1 to {MONITORS}");
         return Err(vec![FieldProblem::new("copies", rule)]);
@@ -134,13 +139,14 @@ fn monitor(entry: &Map<String, Value>, place: usize) -> Result<Vec<Monitor>, Vec
     let Some(copies) = copies else {
         return one(entry, place, address, certificate).map(|one| vec![one]);
     };
+
     let name = entry.get("name").and_then(Value::as_str).unwrap_or_default().to_owned();
     let target = entry.get("target").and_then(Value::as_str).unwrap_or_default().to_owned();
     let mut all = Vec::new();
     for copy in 1..=copies {
         let mut entry = entry.clone();
         entry.insert("name".into(), format!("{name}-{copy}").into());
-        // A `#` in the target becomes the number of the host.
+        // Replace `#` in the target and address with the host number.
         let host = (copy - 1) % hosts + 1;
         entry.insert("target".into(), target.replace('#', &host.to_string()).into());
         let address = address.as_ref().map(|address| address.replace('#', &host.to_string()));
@@ -164,7 +170,7 @@ fn one(
     Ok(Monitor { spec, host, address, certificate, entry: place })
 }
 
-/// A misspelt word of the world is not one of the product's.
+/// Adds a suggestion if an unknown field looks like a misspelt simulator key.
 fn with_world_words(problem: FieldProblem) -> FieldProblem {
     if problem.rule.starts_with("is not a known field; the known ones")
         && let Some(word) = nearest(&problem.field, WORLD_WORDS.into_iter())
@@ -193,8 +199,8 @@ fn number(entry: &mut Map<String, Value>, name: &str) -> Result<Option<u64>, Vec
     }
 }
 
-/// An address for a host that was given none: the same in every run, and a network
-/// of its own for each host, as far as there are enough.
+/// Derives a deterministic IP address from a host name. Hosts get distinct networks, as far as the
+/// address range allows.
 fn address_of(host: &str) -> String {
     if host.parse::<std::net::IpAddr>().is_ok() {
         return host.to_owned();
@@ -202,6 +208,6 @@ fn address_of(host: &str) -> String {
     let hash = host.bytes().fold(0xcbf2_9ce4_8422_2325u64, |hash, byte| {
         (hash ^ u64::from(byte)).wrapping_mul(0x0100_0000_01b3)
     });
-    // 198.18.0.0/15 is for benchmarks (RFC 2544): nobody's.
+    // 198.18.0.0/15 is reserved for benchmarking (RFC 2544).
     format!("198.{}.{}.{}", 18 + hash % 2, (hash >> 8) % 256, (hash >> 16) % 254 + 1)
 }

@@ -1,9 +1,9 @@
-//! How long it takes until everything is at rest once the last fault is over.
+//! Calculates how long the system needs to settle after the last fault.
 //!
-//! The policies say so: a region is up after `recover_after` checks, and what flapped is
-//! resolved only after it was well for `flap.settle`. Who was silent is heard
-//! again at the next check, so `stale_after` only says which faults of ours may make an
-//! incident turn.
+//! This depends on the monitors' policies: a region recovers after `recover_after` checks, and a
+//! flapping incident resolves only after being healthy for `flap.settle`. An offline agent reports
+//! again at its next check, so `stale_after` only determines which infrastructure faults can change
+//! an incident's state.
 
 use super::faults::STEP_MS;
 use super::{Fault, FaultKind, Scenario, Side, ms};
@@ -12,27 +12,26 @@ use crate::world::truth::{Extent, Truth, regions_of};
 use hyperverge_control_core::vantage::MIN_DISTRUST_MS;
 use hyperverge_protocol::monitor::Flap;
 
-/// What a file gets that says nothing, ms.
+/// Default settle time, in milliseconds.
 const USUAL_MS: i64 = 900_000;
-/// For what is no policy's: messages, backoffs, rounds, ms.
+/// Allowance for message delivery, backoff and task intervals, in milliseconds.
 const SLACK_MS: i64 = 60_000;
 
-/// The least time, and the monitor that needs it.
+/// The minimum settle time for a scenario.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub(super) struct Least {
-    /// ms.
     pub(super) time: i64,
-    /// Why.
+    /// Explains which monitor or fault requires this duration.
     pub(super) why: String,
 }
 
-/// `settle` where the file does not say it, ms.
+/// Returns the settle time in milliseconds for a scenario that doesn't specify one.
 pub(super) fn usual(scenario: &Scenario) -> i64 {
     least(scenario).time.saturating_add(SLACK_MS).max(USUAL_MS)
 }
 
-/// The least that the policies need after the faults of the timeline, of monitors as they are at
-/// the beginning and in the end.
+/// Returns the minimum settle time, considering both the initial and final configuration of each
+/// monitor.
 pub(super) fn least(scenario: &Scenario) -> Least {
     if scenario.changes.is_empty() {
         return least_of(scenario);
@@ -55,6 +54,7 @@ fn least_of(scenario: &Scenario) -> Least {
         }
         (false, true) => Least { time: 0, why: String::new() },
     };
+
     for monitor in 0..cast.monitors.len() {
         let (time, why) = of_monitor(&cast, &truth, monitor, least.time > 0);
         if time > least.time {
@@ -62,6 +62,7 @@ fn least_of(scenario: &Scenario) -> Least {
             least = Least { time, why: format!("{why} of `{name}` take so long") };
         }
     }
+
     let back = set_back(scenario);
     if back > 0 {
         least.time = least.time.saturating_add(back);
@@ -70,13 +71,13 @@ fn least_of(scenario: &Scenario) -> Least {
     least
 }
 
-/// Whether it is ours, and anything may follow from it.
+/// Returns `true` for agent, link and control plane faults that can have an observable effect.
 fn is_felt(extent: &Extent) -> bool {
     extent.kind.side() != Side::Target && extent.kind != FaultKind::AgentClock
 }
 
-/// The furthest that the database's clock is set back, ms: nothing is news before it is as
-/// late again as it was.
+/// Returns the largest backward step of the database clock, in milliseconds. No result counts as
+/// new until the clock has caught up.
 fn set_back(scenario: &Scenario) -> i64 {
     let steps = scenario.faults.iter().filter(|fault| fault.kind == FaultKind::ControlClock);
     let back = steps.filter_map(Fault::step).filter(|step| (-STEP_MS..0).contains(step));
@@ -95,6 +96,7 @@ fn of_monitor(
     if failing.is_empty() && !ours {
         return (0, "");
     }
+
     let policy = &watched.monitor.spec.policy;
     let recovered = i64::from(watched.thresholds.recover_after) * watched.interval;
     if may_flap(truth, &failing, &policy.flap, watched.thresholds.stale_after_ms.as_millis()) {
@@ -107,14 +109,15 @@ fn of_monitor(
     }
 }
 
-/// Whether agents that watch the monitor see failures that are not there: what they see is
-/// an incident below the quorum, and that turns too.
+/// Returns `true` if the fault makes the monitor's agents report false failures. These open a
+/// below-quorum incident, which also counts towards flapping.
 fn is_seen_wrong(cast: &Cast, own: &Extent, watched: &CastMonitor) -> bool {
     matches!(own.kind, FaultKind::AgentDns | FaultKind::AgentEgress)
         && regions_of(cast, &own.agents).iter().any(|region| watched.seats.contains(region))
 }
 
-/// Whether the incident of a monitor that fails under `failing` may turn as often as makes it flap.
+/// Returns `true` if the faults in `failing` could change a monitor's state often enough to count
+/// as flapping.
 fn may_flap(truth: &Truth, failing: &[&Extent], flap: &Flap, stale_after: i64) -> bool {
     if flap.changes == 0 || failing.is_empty() {
         return false;
@@ -122,14 +125,17 @@ fn may_flap(truth: &Truth, failing: &[&Extent], flap: &Flap, stale_after: i64) -
     if failing.iter().any(|extent| extent.comes_and_goes()) {
         return true;
     }
+
     let mut turns = turns_of(failing);
-    // What is ours may end a quorum while the target fails; that it comes back is a turn.
+    // An infrastructure fault can break the quorum during an outage, and regaining the quorum
+    // counts as a transition.
     let ends = truth.extents.iter().filter(|own| may_end_a_quorum(own, stale_after));
     for own in ends {
         if failing.iter().any(|extent| extent.from < own.until && own.from < extent.until) {
             turns.push(own.until);
         }
     }
+
     turns.sort_unstable();
     let within = ms(flap.within);
     turns.windows(flap.changes as usize).any(|some| {
@@ -137,8 +143,8 @@ fn may_flap(truth: &Truth, failing: &[&Extent], flap: &Flap, stale_after: i64) -
     })
 }
 
-/// Whether votes of agents may be lost by it: because they see wrong, or because they are
-/// silent until what they said is stale.
+/// Returns `true` if the fault can cost agents their votes, through false failures or by keeping
+/// them offline until their results are stale.
 fn may_end_a_quorum(own: &Extent, stale_after: i64) -> bool {
     let sight =
         matches!(own.kind, FaultKind::AgentDns | FaultKind::AgentEgress | FaultKind::AgentResolver);
@@ -146,7 +152,8 @@ fn may_end_a_quorum(own: &Extent, stale_after: i64) -> bool {
     is_felt(own) && (sight || clock || own.until - own.from >= stale_after)
 }
 
-/// When a target begins to fail and is well again; what follows without a gap is one trouble.
+/// Returns the times at which a target starts and stops failing, merging overlapping and adjacent
+/// faults.
 fn turns_of(failing: &[&Extent]) -> Vec<i64> {
     let mut spans: Vec<(i64, i64)> = failing.iter().map(|it| (it.from, it.until)).collect();
     spans.sort_unstable();

@@ -1,8 +1,8 @@
-//! What of a monitor a simulated target can honour.
+//! Rejects monitor settings that a simulated target can't honour.
 //!
-//! A simulated target has no protocol: it answers well, late, or as a fault says. Whatever
-//! a specification says about how to ask, or asks of the answer, would be passed over; it
-//! is refused, so that nobody believes it was tried.
+//! Simulated targets implement no protocol: they succeed, respond slowly or fail as a fault
+//! dictates. Request options and response assertions would be silently ignored, so they are
+//! rejected to avoid the impression that they were tested.
 
 use super::problems::Problems;
 use super::{Monitor, Scenario};
@@ -12,7 +12,7 @@ use serde_json::{Map, Value};
 use std::collections::BTreeMap;
 use std::net::IpAddr;
 
-/// What is honoured, with everything below it.
+/// Monitor fields that the simulator supports, including their nested fields.
 const HONOURED: [&str; 15] = [
     "name",
     "kind",
@@ -30,12 +30,12 @@ const HONOURED: [&str; 15] = [
     "warn.latency",
     "enabled",
 ];
-/// The world's words.
+/// Monitor keys that only exist in the simulator.
 const WORLD: [&str; 4] = ["address", "certificate", "copies", "hosts"];
-/// What a simulated target answers when it is well.
+/// The HTTP status returned by a healthy simulated target.
 const WELL: u16 = 200;
 
-/// Every key of every monitor that would be passed over.
+/// Reports every monitor setting that the simulator would ignore.
 pub(super) fn check(scenario: &Scenario, problems: &mut Problems) {
     let defaults = defaults();
     for (index, entry) in scenario.file.monitors.iter().enumerate() {
@@ -45,6 +45,7 @@ pub(super) fn check(scenario: &Scenario, problems: &mut Problems) {
         });
         check_copies(entry, &place, problems);
     }
+
     let mut hosts = BTreeMap::new();
     for monitor in &scenario.monitors {
         check_monitor(scenario, monitor, problems);
@@ -59,7 +60,7 @@ pub(super) fn check(scenario: &Scenario, problems: &mut Problems) {
     }
 }
 
-/// A monitor of which nothing is said but what must be.
+/// Returns a monitor specification with all optional fields at their defaults.
 fn defaults() -> Value {
     let spec = MonitorSpec::from_json(br#"{ "name": "a", "target": "http://a.example" }"#);
     spec.ok().and_then(|spec| serde_json::to_value(spec).ok()).unwrap_or_default()
@@ -79,6 +80,7 @@ fn passed_over(
             Value::Array(list) => list.is_empty(),
             value => value.is_null(),
         };
+
         match value {
             _ if path == "enabled" => {
                 if *value != Value::Bool(true) {
@@ -104,7 +106,7 @@ fn rule(path: &str) -> String {
     }
 }
 
-/// `copies`, `hosts` and `#` belong together.
+/// Checks that `copies`, `hosts` and the `#` placeholder are used consistently.
 fn check_copies(entry: &Map<String, Value>, place: &str, problems: &mut Problems) {
     let number = |key: &str| entry.get(key).and_then(Value::as_u64);
     let marked =
@@ -131,14 +133,17 @@ fn check_copies(entry: &Map<String, Value>, place: &str, problems: &mut Problems
 fn check_monitor(scenario: &Scenario, monitor: &Monitor, problems: &mut Problems) {
     let (spec, place) = (&monitor.spec, monitor.place());
     let entry = &scenario.file.monitors[monitor.entry];
+
     let well = spec.expect.status.iter().any(|range| range.contains(WELL));
     let rule = "must take 200, which a simulated target answers when it is well";
     problems.unless(well, format!("{place}.expect.status"), rule);
+
     let address = monitor.address.parse::<IpAddr>().is_ok();
     problems.unless(address, format!("{place}.address"), "must be an IP address");
     let own = monitor.has_name() || monitor.address == monitor.host;
     let rule = "must be left out: the target names its address itself";
     problems.unless(own, format!("{place}.address"), rule);
+
     let shown = !entry.contains_key("certificate") || monitor.speaks_tls();
     let rule = "is shown only where TLS is spoken: by an https:// target, or kind tls";
     problems.unless(shown, format!("{place}.certificate"), rule);

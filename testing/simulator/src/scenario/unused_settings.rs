@@ -1,8 +1,8 @@
-//! Finds the settings of a scenario that have no effect.
+//! Finds scenario settings that have no effect.
 //!
-//! Somebody who writes a fault that hits nobody, or a route that takes nothing, believes to
-//! have tried something. So whatever would have no effect is an error. Whom a fault hits is
-//! asked of the world itself, so that this and the run cannot disagree.
+//! A fault that affects nothing, or a route that matches nothing, gives the false impression that
+//! something was tested, so it is an error. Faults are resolved with the simulation's own code, so
+//! that validation and the run can't disagree.
 
 use super::problems::Problems;
 use super::{Fault, FaultKind, File, Monitor, Scenario, Side, ms, rest, rests_from, simulated};
@@ -15,13 +15,14 @@ use hyperverge_control_core::subject::SubjectKind;
 use hyperverge_protocol::duration::Span;
 use hyperverge_protocol::problem::FieldProblem;
 
-/// Every setting of `scenario` that has no effect.
+/// Returns an error for each setting in `scenario` that has no effect.
 pub(super) fn check(scenario: &Scenario) -> Vec<FieldProblem> {
     let mut problems = Problems::default();
     check_settle(scenario, &mut problems);
     simulated::check(scenario, &mut problems);
     check_routes(scenario, &mut problems);
     check_suppressions(scenario, &mut problems);
+
     let cast = Cast::of(scenario, scenario.seed);
     let world = (&cast, &Truth::of(scenario, &cast));
     for (index, fault) in scenario.faults.iter().enumerate() {
@@ -39,22 +40,26 @@ pub(super) fn check(scenario: &Scenario) -> Vec<FieldProblem> {
     problems.into_list()
 }
 
-/// The file without the faults that hit nobody and the replicas that nobody reads. It runs
-/// as long as it did.
+/// Returns the scenario's file without ineffective faults and unused `replica` keys. The length of
+/// the run is unchanged.
 pub(super) fn without(scenario: &Scenario) -> File {
     let cast = Cast::of(scenario, scenario.seed);
     let world = (&cast, &Truth::of(scenario, &cast));
     let mut file = scenario.file.clone();
+
     let reach = (0..).zip(&scenario.faults).map(|(at, fault)| reaches_somebody(world, at, fault));
     let mut reach: Vec<bool> = reach.collect();
     reach.reverse();
     file.faults.retain(|_| reach.pop().unwrap_or(true));
     for fault in &mut file.faults {
-        fault.replica = fault.replica.filter(|_| fault.kind.takes("replica"));
+        if !fault.kind.takes("replica") {
+            fault.replica = None;
+        }
     }
+
     let end = rests_from(&file);
     if file.duration.is_none() && end < scenario.rests_from() {
-        // The rest would begin sooner, and be judged over a longer time.
+        // The last fault now ends earlier, so extend the settle time to keep the run's length.
         file.settle = Some(span(scenario.settle + scenario.rests_from() - end));
     }
     file
@@ -66,12 +71,12 @@ fn span(ms: i64) -> Span {
 
 type Resolved<'a> = (&'a Cast, &'a Truth);
 
-/// The extents of the `index`th fault.
+/// Returns the resolved effects of the fault at `index`.
 fn extents_of<'a>((_, truth): Resolved<'a>, index: usize) -> impl Iterator<Item = &'a Extent> {
     truth.extents.iter().filter(move |extent| extent.fault == index)
 }
 
-/// Whether the run would be another without the `index`th fault.
+/// Returns `true` if removing the fault at `index` would change the run.
 fn reaches_somebody(world: Resolved<'_>, index: usize, fault: &Fault) -> bool {
     match fault.kind {
         kind if kind.side() == Side::Target => extents_of(world, index)
@@ -85,7 +90,7 @@ fn reaches_somebody(world: Resolved<'_>, index: usize, fault: &Fault) -> bool {
     }
 }
 
-/// Whether a monitor is watched from where the fault is.
+/// Returns `true` if the monitor is checked from a region that the fault affects.
 fn is_watched(cast: &Cast, extent: &Extent, monitor: MonitorIndex) -> bool {
     cast.monitors[monitor].seats.iter().any(|region| extent.regions.contains(region))
 }
@@ -100,6 +105,7 @@ fn check_target(
     let (cast, _) = world;
     let kind = fault.kind.as_str();
     let field = |key: &str| format!("{place}.{key}");
+
     let begins = |pattern: &str| cast.monitors.iter().any(|it| it.name().starts_with(pattern));
     for pattern in fault.monitors.iter().filter_map(|name| name.strip_suffix('*')) {
         let rule = format!("names `{pattern}*`, which matches no monitor");
@@ -111,6 +117,7 @@ fn check_target(
         let any = addresses.any(|address| address.starts_with(network.as_str()));
         problems.unless(any, field("networks"), rule);
     }
+
     let named: Vec<MonitorIndex> =
         (0..cast.monitors.len()).filter(|it| is_named(fault, &cast.monitors[*it])).collect();
     let extents: Vec<&Extent> = extents_of(world, index).collect();
@@ -133,11 +140,12 @@ fn check_target(
         problems.unless(named.iter().any(&whole), field("kind"), rule);
         return;
     }
+
     let failing: Vec<MonitorIndex> = named.into_iter().filter(is_failing).collect();
     check_where(cast, fault, &extents, &failing, place, problems);
 }
 
-/// Where a fault is must be where what it breaks is watched from.
+/// Checks that the fault's regions overlap with the regions of the monitors that it affects.
 fn check_where(
     cast: &Cast,
     fault: &Fault,
@@ -154,6 +162,7 @@ fn check_where(
         let rule = format!("names `{region}`, which checks none of the fault's monitors");
         problems.unless(watched_from(region), format!("{place}.regions"), rule);
     }
+
     let whole = failing
         .iter()
         .filter(|it| fault.monitors.iter().any(|name| *name == *cast.monitors[**it].name()));
@@ -163,6 +172,7 @@ fn check_where(
         let rule = format!("names `{name}`, which no region of this fault checks");
         problems.unless(seen, format!("{place}.monitors"), rule);
     }
+
     let anybody = failing.iter().any(|it| extents.iter().any(|at| is_watched(cast, at, *it)));
     problems.unless(
         anybody || failing.is_empty() || fault.providers.is_empty(),
@@ -171,7 +181,7 @@ fn check_where(
     );
 }
 
-/// Why a fault does not affect a monitor that it names.
+/// Explains why a fault has no effect on a monitor that it selects.
 fn why_not(fault: &Fault, monitor: &Monitor) -> String {
     let name = monitor.name();
     match fault.kind {
@@ -185,7 +195,7 @@ fn why_not(fault: &Fault, monitor: &Monitor) -> String {
     }
 }
 
-/// What is judged of a route's or a suppression's labels: a monitor that is down.
+/// Describes an outage of `monitor`, for testing whether routes and suppressions match it.
 fn facts(monitor: &Monitor) -> Facts {
     Facts {
         subject: SubjectKind::Monitor,
@@ -207,6 +217,7 @@ fn check_routes(scenario: &Scenario, problems: &mut Problems) {
         let monitors = wanted.subject.is_empty() || wanted.subject.contains(&SubjectKind::Monitor);
         let rule = "must name `monitor` beside `labels`: agents and regions have none";
         problems.unless(monitors, format!("{place}.subject"), rule);
+
         let labelled = Match { labels: wanted.labels.clone(), ..Match::default() };
         let takes = |it: &Monitor| labelled.mismatches(&facts(it)).is_empty();
         let rule = "must be labels of a monitor: none has all of them";
@@ -224,7 +235,7 @@ fn check_suppressions(scenario: &Scenario, problems: &mut Problems) {
     }
 }
 
-/// `settle` is waited for, and is long enough for the policies.
+/// Checks that `settle` fits within the run and is long enough for the monitors' policies.
 fn check_settle(scenario: &Scenario, problems: &mut Problems) {
     let rests = scenario.duration - scenario.rests_from();
     if let Some(settle) = scenario.file.settle {
@@ -233,6 +244,7 @@ fn check_settle(scenario: &Scenario, problems: &mut Problems) {
             span(rests.max(0))
         );
         problems.unless(scenario.settle <= rests, "settle", rule);
+
         let least = rest::least(scenario);
         let rule = format!("must be at least {}: {}", span(least.time), least.why);
         problems.unless(ms(settle) >= least.time, "settle", rule);

@@ -1,4 +1,4 @@
-//! What happens to agents, and what they do.
+//! Delivers events to agents and performs the actions that they request.
 
 use super::link::{Links, Way};
 use super::{Connection, Event, World};
@@ -8,10 +8,10 @@ use crate::world::cast::AgentIndex;
 use hyperverge_protocol::backoff::Backoff;
 use std::time::Duration;
 
-/// As the product reconnects.
+/// The reconnection backoff used by production agents.
 const BACKOFF: Backoff =
     Backoff { first: Duration::from_millis(200), cap: Duration::from_secs(15) };
-/// How long an address may take to answer a handshake, ms.
+/// Handshake timeout, in milliseconds.
 const CONNECT_TIMEOUT_MS: i64 = 5_000;
 
 impl World {
@@ -27,6 +27,7 @@ impl World {
             },
             _ => return,
         };
+
         let at = &self.agents[agent];
         if epoch.is_some_and(|epoch| epoch != at.epoch) || at.process.is_none() {
             return;
@@ -38,6 +39,7 @@ impl World {
             self.queue.push(until, event);
             return;
         }
+
         match event {
             Event::Wake { .. } => self.wake(agent),
             Event::Answered { ticket, check, answer, .. } => {
@@ -75,7 +77,7 @@ impl World {
         self.moved(agent, done);
     }
 
-    /// Does what an agent decided, and sees that it is woken again.
+    /// Performs an agent's actions and schedules its next wake-up.
     fn moved(&mut self, agent: AgentIndex, (actions, wake): (Vec<Action>, Option<i64>)) {
         self.act(agent, actions);
         let epoch = self.agents[agent].epoch;
@@ -131,7 +133,8 @@ impl World {
         }
     }
 
-    /// Below 0: after as long as the backoff says.
+    /// Schedules a connection attempt after `delay_ms`, or after the next backoff delay if
+    /// `delay_ms` is negative.
     fn connect_after(&mut self, agent: AgentIndex, after: i64) {
         let epoch = self.agents[agent].epoch;
         let Some(process) = self.agents[agent].process.as_mut() else { return };
@@ -154,14 +157,16 @@ impl World {
             self.connect_after(agent, -1);
             let Some(process) = self.agents[agent].process.as_mut() else { return };
             process.connection = None;
-            // It notices only after the handshake's timeout.
+            // The agent only notices the failure when the handshake times out.
             let late = self.now + CONNECT_TIMEOUT_MS;
             self.queue.push(late, Event::Wake { agent, epoch });
             return;
         };
+
         let connection = self.connections.len() as u64;
         let taken = Connection { agent, replica, epoch: self.control.replicas[replica].epoch };
         self.connections.push(taken);
+
         let up = self.links.arrival(&self.cast, &self.truth, agent, Way::Up, self.now);
         let down = self.links.arrival(&self.cast, &self.truth, agent, Way::Down, self.now);
         let trip = up.zip(down).map_or(CONNECT_TIMEOUT_MS, |(up, down)| up + down - 2 * self.now);

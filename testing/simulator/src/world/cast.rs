@@ -1,4 +1,5 @@
-//! Who takes part: a scenario with ids. Only monitors change.
+//! The regions, agents and monitors in a simulation, with their IDs. Only monitors change during a
+//! run.
 
 use crate::control::EPOCH_MS;
 use crate::random::{Random, Stream};
@@ -14,14 +15,14 @@ use hyperverge_protocol::monitor::MonitorSpec;
 use std::collections::BTreeMap;
 use std::sync::Arc;
 
-/// A place in [`Cast::monitors`].
+/// An index into [`Topology::monitors`].
 pub type MonitorIndex = usize;
-/// A place in [`Cast::regions`].
+/// An index into [`Topology::regions`].
 pub type RegionIndex = usize;
-/// A place in [`Cast::agents`].
+/// An index into [`Topology::agents`].
 pub type AgentIndex = usize;
 
-/// See the module's head.
+/// The regions, agents, monitors and notification settings of a simulation.
 #[derive(Debug)]
 pub struct Cast {
     pub seed: u64,
@@ -34,68 +35,68 @@ pub struct Cast {
     pub routes: Vec<Route>,
     pub suppressions: Vec<Suppression>,
     pub replicas: usize,
-    /// ms.
+    /// How long an opening notification waits for related incidents.
     pub group_wait: i64,
-    /// ms.
+    /// Maximum duration of a database transaction.
     pub transaction: i64,
 }
 
-/// A region.
+/// A simulated region.
 #[derive(Debug)]
 pub struct CastRegion {
     pub id: RegionId,
     pub name: String,
     pub provider: Option<String>,
-    /// One way to the control plane, ms.
+    /// One-way latency to the control plane, in milliseconds.
     pub delay: i64,
     pub loss: f64,
 }
 
-/// An agent.
+/// The name and region of a simulated agent.
 #[derive(Debug)]
 pub struct CastAgent {
     pub name: String,
     pub region: RegionIndex,
 }
 
-/// A monitor.
+/// A monitor's current configuration and the values derived from it.
 #[derive(Debug)]
 pub struct CastMonitor {
     pub id: MonitorId,
     pub monitor: Monitor,
-    /// The same specification, to share.
+    /// A shared copy of `monitor.spec`.
     pub spec: Arc<MonitorSpec>,
-    /// How often it was written.
+    /// Revision number, starting at 1 and incremented on each change.
     pub revision: i64,
-    /// When it was changed last, ms after the start.
+    /// Time of the last change, in milliseconds since the start of the run.
     pub changed_at: Option<i64>,
     pub thresholds: Thresholds,
-    /// Regions that have a seat, by name.
+    /// The regions that check and vote on this monitor, sorted by name.
     pub seats: Vec<RegionIndex>,
-    /// Votes that make it down.
+    /// Number of failing regions needed to mark the monitor as down.
     pub needed: usize,
-    /// ms.
+    /// Check interval, in milliseconds.
     pub interval: i64,
-    /// ms.
+    /// Check timeout, in milliseconds.
     pub timeout: i64,
-    /// What a good answer takes at most, ms.
+    /// Maximum response time of the healthy target, in milliseconds.
     pub slowest_answer: i64,
 }
 
 impl CastMonitor {
-    /// The network its address is in.
+    /// Returns the network that contains the target's IP address.
     pub fn network(&self) -> Option<String> {
         network_of(&self.monitor.address)
     }
 
-    /// Its name.
+    /// Returns the monitor's name.
     pub fn name(&self) -> &str {
         &self.monitor.spec.name
     }
 }
 
 impl Cast {
-    /// Gives everybody an id, from the seed.
+    /// Builds the topology for `scenario`, generating IDs from `seed`.
     pub fn of(scenario: &Scenario, seed: u64) -> Self {
         let mut random = Random::new(seed, Stream::World);
         let mut regions = Vec::new();
@@ -113,11 +114,13 @@ impl Cast {
                 loss: region.loss,
             });
         }
+
         let monitors: Vec<CastMonitor> =
             scenario.monitors.iter().map(|it| cast(it, &regions, random.id())).collect();
         let silences = scenario.silences.iter().map(|it| (SuppressionKind::Silence, it));
         let windows =
             scenario.maintenance_windows.iter().map(|it| (SuppressionKind::Maintenance, it));
+
         Self {
             seed,
             monitor_by_id: (0..).zip(&monitors).map(|(index, it)| (it.id, index)).collect(),
@@ -137,14 +140,16 @@ impl Cast {
         }
     }
 
-    /// Changes a monitor; without a specification it is deleted, and is paused from then on.
+    /// Updates a monitor, or deletes it if `spec` is `None`. A deleted monitor is represented as
+    /// paused.
     pub fn change(&mut self, monitor: MonitorIndex, spec: Option<&MonitorSpec>, now: i64) {
         let (revision, changed_at) = (self.monitors[monitor].revision + 1, Some(now));
         self.monitors[monitor] =
             CastMonitor { revision, changed_at, ..self.changed(monitor, spec) };
     }
 
-    /// A monitor as it is with another specification; without one it is paused.
+    /// Returns a copy of the monitor with the given specification, or a paused copy if `spec` is
+    /// `None`.
     pub fn changed(&self, monitor: MonitorIndex, spec: Option<&MonitorSpec>) -> CastMonitor {
         let before = &self.monitors[monitor];
         let mut after = before.monitor.clone();
@@ -155,13 +160,13 @@ impl Cast {
         cast(&after, &self.regions, before.id)
     }
 
-    /// The agents of a region.
+    /// Returns the agents in `region`.
     pub fn agents_of(&self, region: RegionIndex) -> impl Iterator<Item = AgentIndex> + '_ {
         (0..self.agents.len()).filter(move |agent| self.agents[*agent].region == region)
     }
 }
 
-/// The suppression that an entry of the scenario describes.
+/// Converts a scenario entry to a `Suppression`.
 pub(crate) fn suppression(
     kind: SuppressionKind,
     entry: &SuppressionEntry,
@@ -189,6 +194,7 @@ fn cast(monitor: &Monitor, regions: &[CastRegion], id: MonitorId) -> CastMonitor
     let seats: Vec<RegionIndex> = names.iter().filter_map(index).collect();
     let needed = spec.policy.quorum.votes(u32::try_from(seats.len()).unwrap_or(u32::MAX));
     let timeout = ms(spec.timeout());
+
     CastMonitor {
         id,
         thresholds: Thresholds::of(spec),

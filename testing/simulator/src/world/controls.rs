@@ -1,4 +1,4 @@
-//! What happens to the control plane, and what it does.
+//! Delivers events to control plane replicas and runs their work.
 
 use super::{Event, World};
 use crate::agent::{Down, Up};
@@ -15,7 +15,7 @@ const BACKLOG_CREDIT: u32 = 4;
 impl World {
     pub(super) fn start_tasks(&mut self, replica: usize) {
         let epoch = self.control.replicas[replica].epoch;
-        // Replicas do not tick together.
+        // Stagger the replicas so that their tasks don't run at the same instant.
         let offset = 7 * i64::try_from(replica).unwrap_or(0);
         for task in Task::ALL {
             self.queue.push(self.now + 20 + offset, Event::Task { replica, epoch, task });
@@ -34,12 +34,13 @@ impl World {
             Event::Commit(pending) => (pending.replica, pending.epoch),
             _ => return,
         };
+
         let at = &self.control.replicas[replica];
         if !at.up || at.epoch != epoch {
             if let Event::Up { connection, .. } = event
                 && at.up
             {
-                // A restarted process does not know the connection, and says so.
+                // A restarted replica doesn't recognise the connection, so it closes it.
                 self.send_down(connection, Down::Closed);
             } else if let Event::Commit(pending) = event {
                 let notes = self.control.orphaned(*pending, self.now);
@@ -51,6 +52,7 @@ impl World {
             self.queue.push(until, event);
             return;
         }
+
         match event {
             Event::Up { connection, message } => self.heard(replica, connection, message),
             Event::Task { task, .. } => {
@@ -62,12 +64,13 @@ impl World {
                 self.counts.transactions += 1;
                 let outcome = self.control.commit(*pending, self.now);
                 if let Some((work, attempt, after)) = outcome.again {
-                    // To wait for a lease, or until orders can be signed, is not to meet another.
+                    // Waiting for a lease or for orders to be signed doesn't count as a conflict.
                     let waits = matches!(work, Work::Lease(_) | Work::Sign);
                     self.counts.conflicts += u64::from(!waits);
                     let again = Event::Again { replica, epoch, work, attempt };
                     self.queue.push(self.now + after, again);
                 }
+
                 for (_, connection, answer) in outcome.answers {
                     let message = match answer {
                         Answer::Acknowledged(acknowledged) => Down::Acknowledged(acknowledged),
@@ -75,6 +78,7 @@ impl World {
                     };
                     self.send_down(connection, message);
                 }
+
                 if !outcome.unheard {
                     self.follow(replica, &outcome.notes);
                 }
@@ -85,7 +89,7 @@ impl World {
         }
     }
 
-    /// Wakes whoever a commit gives work.
+    /// Wakes the tasks that have new work as a result of `events`.
     pub(super) fn follow(&mut self, replica: usize, notes: &[Note]) {
         let intents = notes.iter().any(|note| matches!(note, Note::Intent { outcome: None, .. }));
         if notes.iter().any(|it| matches!(it, Note::ConfirmationAsked { .. })) {
@@ -94,6 +98,7 @@ impl World {
         if notes.iter().any(|it| matches!(it, Note::OrdersSigned)) {
             self.send_orders(replica);
         }
+
         let agents = notes.iter().any(|it| matches!(it, Note::AgentLost(_) | Note::AgentFound(_)));
         let sets = notes.iter().any(|it| matches!(it, Note::SetChanged(_)));
         if agents {
@@ -116,7 +121,7 @@ impl World {
         }
     }
 
-    /// Sends orders of confirmations that sessions of a replica were not sent yet.
+    /// Sends any unsent confirmation orders to the replica's sessions.
     fn send_orders(&mut self, replica: usize) {
         if self.control.is_reachable(self.now) {
             let orders = self.control.new_orders(&self.cast, replica, self.now);
@@ -150,13 +155,14 @@ impl World {
         self.queue.push(self.now + pending.takes, Event::Commit(Box::new(pending)));
     }
 
-    /// A message of an agent.
+    /// Handles a message that a replica received from an agent.
     fn heard(&mut self, replica: usize, connection: u64, message: Up) {
         let Some(from) = self.connection(connection) else { return };
         let agent = from.agent;
         if let Up::Hello { boot_ms, set_version } = message {
             return self.welcome(replica, connection, agent, boot_ms, set_version);
         }
+
         let session = self.control.replicas[replica].sessions.get_mut(&agent);
         let Some(session) = session.filter(|it| it.connection == connection) else { return };
         session.heard_at = self.now;
@@ -191,7 +197,8 @@ impl World {
         if !self.control.is_reachable(self.now) {
             return self.send_down(connection, Down::Closed);
         }
-        // One session for an agent: the newest.
+
+        // An agent has at most one session, so close any older ones.
         for other in &mut self.control.replicas {
             other.sessions.remove(&agent);
         }
@@ -204,6 +211,7 @@ impl World {
         };
         self.control.replicas[replica].sessions.insert(agent, session);
         self.connected[agent] = true;
+
         let lanes = Lane::ALL.map(|lane| LaneState {
             lane: lane.to_wire().into(),
             next_number: self.control.db.lanes.get(&(agent, lane)).copied().unwrap_or(1),
@@ -221,7 +229,7 @@ impl World {
         self.send_sets(replica);
     }
 
-    /// Sends what is newer than what the sessions of a replica have.
+    /// Sends the latest assignment set to each of the replica's sessions that is out of date.
     fn send_sets(&mut self, replica: usize) {
         if !self.control.is_reachable(self.now) {
             return;

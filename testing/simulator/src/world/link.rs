@@ -1,40 +1,40 @@
-//! When a message arrives.
+//! Models the latency of the links between agents and the control plane.
 //!
-//! The link is QUIC: nothing is lost or reordered within a connection, what the
-//! network loses comes later. A cut that is longer than the idle timeout ends the
-//! connection instead.
+//! Links behave like QUIC: messages within a connection are never lost or reordered, and packet
+//! loss only delays them. A partition that outlasts the idle timeout closes the connection.
 
 use super::cast::{AgentIndex, Cast};
 use super::truth::Truth;
 use crate::random::{Random, Stream};
 use crate::scenario::{FaultKind, Scenario, ms};
 
-/// QUIC's idle timeout on both sides, ms.
+/// The QUIC idle timeout of both endpoints, in milliseconds.
 pub const IDLE_MS: i64 = 45_000;
-/// After a cut, packets are sent again after at most this, ms.
+/// Maximum delay before a packet is retransmitted, for example after a partition, in milliseconds.
 const PROBE_MS: i64 = 3_000;
-/// A packet is sent again at most so often before we take it as through.
+/// Number of retransmissions after which a packet is assumed to be delivered.
 const RESENDS: u32 = 8;
 
-/// Which way.
+/// The direction in which a message travels.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub enum Way {
     Up,
     Down,
 }
 
-/// Every agent's way to the control plane.
+/// The network links between the agents and the control plane.
 #[derive(Debug)]
 pub struct Links {
     random: Random,
-    /// When the newest message arrives, up and down: they stay in order.
+    /// Arrival time of each agent's latest message in each direction, used to keep messages in
+    /// order.
     newest: Vec<[i64; 2]>,
-    /// `delay` and `loss` of each fault of the scenario.
+    /// The extra delay and packet loss of each fault in the scenario.
     added: Vec<(i64, f64)>,
 }
 
 impl Links {
-    /// Links without anything on the way.
+    /// Creates links with no messages in flight.
     pub fn new(scenario: &Scenario, cast: &Cast) -> Self {
         let added =
             scenario.faults.iter().map(|it| (it.delay.map_or(0, ms), it.loss.unwrap_or(0.0)));
@@ -45,7 +45,7 @@ impl Links {
         }
     }
 
-    /// When something sent now arrives; `None`: never.
+    /// Returns the arrival time of a message sent at `now`, or `None` if it never arrives.
     pub fn arrival(
         &mut self,
         cast: &Cast,
@@ -65,11 +65,11 @@ impl Links {
         Some(*newest)
     }
 
-    /// Until when nothing passes, if that is so now.
+    /// Returns when the agent's current partition ends, or `None` if it is not partitioned.
     pub fn cut_until(truth: &Truth, agent: AgentIndex, now: i64) -> Option<i64> {
         let cuts = truth.of_agent(agent, now).filter(|it| it.kind == FaultKind::Partition);
         let until = cuts.map(|it| it.until).max()?;
-        // One cut may follow another without a gap.
+        // Another partition may start just as this one ends.
         Self::cut_until(truth, agent, until).or(Some(until))
     }
 
@@ -82,6 +82,7 @@ impl Links {
             delay += longer;
             passes *= 1.0 - loss;
         }
+
         let mut total = delay + self.random.between(0, (delay / 4).max(1));
         let mut wait = 3 * delay + 25;
         for _ in 0..RESENDS {

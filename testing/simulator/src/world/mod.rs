@@ -1,8 +1,8 @@
-//! One run: everybody, on one virtual clock, in one thread.
+//! The single-threaded event loop that runs a simulation on a virtual clock.
 //!
-//! [`World::run`] takes event after event. Nothing in here decides anything about
-//! monitors: agents and control plane do, with the product's own code, and
-//! [`truth`] says how the targets really are.
+//! [`World::run`] processes events in order. This module makes no decisions about monitors: the
+//! agents and control plane run production code for that, and [`truth`] models how the targets
+//! really behave.
 
 pub mod cast;
 pub mod link;
@@ -30,15 +30,15 @@ use truth::{Answer, Truth};
 
 pub use retries::Retries;
 
-/// How a run is made.
+/// Options for a simulation run.
 #[derive(Debug, Clone, Copy)]
 pub struct Options {
     pub seed: u64,
-    /// The product's rule decides; else only the rules that watch do.
+    /// Whether HyperVerge's alerting logic runs. If `false`, only the attached rules send alerts.
     pub decides: bool,
 }
 
-/// What happens.
+/// A scheduled simulation event.
 #[derive(Debug)]
 pub(crate) enum Event {
     Wake {
@@ -83,7 +83,7 @@ pub(crate) enum Event {
     },
     FaultBegins(usize),
     FaultEnds(usize),
-    /// The scenario's change of this place.
+    /// Applies the scenario's monitor change with this index.
     Change(usize),
     Tick,
 }
@@ -93,44 +93,44 @@ pub(crate) enum Event {
 struct Connection {
     agent: AgentIndex,
     replica: usize,
-    /// The replica's process that took it.
+    /// The replica's epoch when it accepted the connection.
     epoch: u64,
 }
 
-/// Something that happened, for the report.
+/// A timestamped control plane event, kept for the report.
 #[derive(Debug, Clone)]
 pub struct Line {
-    /// ms since the start.
+    /// Time in milliseconds since the start of the run.
     pub at: i64,
     pub note: Note,
 }
 
-/// A page of a rule that watches.
+/// A timestamped alert from an attached rule.
 #[derive(Debug, Clone)]
 pub struct RuleLine {
-    /// ms since the start.
+    /// Time in milliseconds since the start of the run.
     pub at: i64,
-    /// Which rule, in the order of [`World::watch`].
+    /// Index of the rule, in the order of the calls to [`World::watch`].
     pub rule: usize,
     pub page: RulePage,
 }
 
-/// Counts of a run.
+/// Counters for a simulation run.
 #[derive(Debug, Clone, Copy, Default, PartialEq, Eq, serde::Serialize)]
 pub struct Counts {
     pub events: u64,
-    /// Checks that were made, those of confirmations counted too.
+    /// Number of checks run, including confirmation checks.
     pub checks: u64,
     #[serde(rename = "burst_checks")]
     pub confirmation_checks: u64,
     pub batches: u64,
     pub transactions: u64,
-    /// Transactions that met another and were tried again.
+    /// Number of transactions retried after a conflict.
     pub conflicts: u64,
     pub connects: u64,
 }
 
-/// See the module's head.
+/// The complete state of a simulation.
 #[derive(Debug)]
 pub struct World {
     pub now: i64,
@@ -146,7 +146,7 @@ pub struct World {
     pub(crate) queue: Queue<Event>,
     links: Links,
     connections: Vec<Connection>,
-    /// By agent: whether it has a session.
+    /// Whether each agent has a session, by agent index.
     connected: Vec<bool>,
     probes: Random,
     rules: Vec<Box<dyn Rule>>,
@@ -154,7 +154,7 @@ pub struct World {
 }
 
 impl World {
-    /// A world at its beginning.
+    /// Creates a simulation at time 0.
     pub fn new(scenario: &Scenario, options: Options) -> Self {
         let cast = Cast::of(scenario, options.seed);
         let truth = Truth::of(scenario, &cast);
@@ -181,12 +181,12 @@ impl World {
         world
     }
 
-    /// Lets a rule watch; its place is its number in [`RuleLine::rule`].
+    /// Attaches an alerting rule. Its index identifies it in [`RuleLogEntry::rule`].
     pub fn watch(&mut self, rule: Box<dyn Rule>) {
         self.rules.push(rule);
     }
 
-    /// The rules that watch.
+    /// Returns the attached rules.
     pub fn rules(&self) -> &[Box<dyn Rule>] {
         &self.rules
     }
@@ -199,6 +199,7 @@ impl World {
         for (index, change) in self.scenario.changes.iter().enumerate() {
             self.queue.push(change.at, Event::Change(index));
         }
+
         for replica in 0..self.control.replicas.len() {
             self.start_tasks(replica);
         }
@@ -209,7 +210,7 @@ impl World {
         self.queue.push(1_000, Event::Tick);
     }
 
-    /// Runs to the end.
+    /// Runs the simulation to completion.
     pub fn run(&mut self) {
         while let Some((at, event)) = self.queue.pop() {
             if at > self.scenario.duration {
@@ -219,6 +220,7 @@ impl World {
             self.counts.events += 1;
             self.happen(event);
         }
+
         self.now = self.scenario.duration;
         let waiting: Vec<(AgentIndex, usize)> =
             self.agents.iter().map(|agent| (agent.index, agent.disk.batches.len())).collect();
@@ -255,6 +257,7 @@ impl World {
             let line = |page| RuleLine { at: self.now, rule: index, page };
             self.rule_lines.extend(pages.into_iter().map(line));
         }
+
         if self.control.decides() {
             let (cast, truth, control) = (&self.cast, &self.truth, &self.control);
             self.reference.tick(&At { cast, truth, control, now: self.now });
@@ -262,13 +265,14 @@ impl World {
         self.queue.push(self.now + 1_000, Event::Tick);
     }
 
-    /// Writes down what a committed transaction did. What it stored became known all at
-    /// once, so it is reported in the order in which it was seen.
+    /// Records the events of a committed transaction. Its results all became visible at once, so
+    /// they are processed in order of their start times.
     fn note(&mut self, mut notes: Vec<Note>) {
         notes.sort_by_key(|note| match note {
             Note::Stored(seen) => (0, seen.started_at),
             _ => (1, 0),
         });
+
         for note in notes {
             let (cast, truth, control) = (&self.cast, &self.truth, &self.control);
             self.reference.note(&At { cast, truth, control, now: self.now }, &note);

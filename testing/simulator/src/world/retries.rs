@@ -1,29 +1,29 @@
-//! Agents that try a failed check again before they report it, as other systems'
-//! probes do and the product's do not.
+//! Simulates retrying a failed check before reporting it. Other systems' probes do this, but
+//! HyperVerge agents don't.
 
 use super::World;
 use super::cast::{AgentIndex, MonitorIndex};
 use super::truth::Answer;
 use hyperverge_protocol::outcome::Outcome;
 
-/// How a failed check is tried again.
+/// A policy for retrying failed checks.
 #[derive(Debug, Clone, Copy)]
 pub struct Retries {
-    /// Attempts at most, the first counted.
+    /// Maximum number of attempts, including the first.
     pub attempts: u32,
-    /// From the first attempt's end to the second, ms.
+    /// Delay between the end of the first attempt and the start of the second, in milliseconds.
     pub wait: i64,
-    /// By how much each wait is longer than the one before, in percent.
+    /// Percentage by which the delay increases after each retry.
     pub growth: i64,
 }
 
 impl World {
-    /// Lets every agent try failed checks again.
+    /// Makes all agents retry failed checks.
     pub fn retry(&mut self, retries: Retries) {
         self.retries = Some(retries);
     }
 
-    /// What a check that starts now finds, once it is not tried again.
+    /// Runs a check starting now, including any retries, and returns the final response.
     pub(super) fn answer(&mut self, monitor: MonitorIndex, agent: AgentIndex) -> Answer {
         let (mut took, mut attempt) = (0, 1);
         let mut wait = self.retries.map_or(0, |retries| retries.wait);
@@ -32,6 +32,7 @@ impl World {
             let answer = self.truth.answer(&self.cast, monitor, agent, at, &mut self.probes);
             self.counts.checks += 1;
             took += answer.took;
+
             let fails = !matches!(answer.outcome, Outcome::Ok | Outcome::Degraded);
             let again = self.retries.filter(|it| fails && attempt < it.attempts);
             let Some(retries) = again else { return Answer { took, ..answer } };

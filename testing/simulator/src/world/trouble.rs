@@ -1,6 +1,5 @@
-//! Faults of our own: what happens to agents, hosts and replicas when one begins
-//! and when it ends. Faults of targets and links need nothing here: `truth` and
-//! `link` ask for them.
+//! Starts and ends faults in agents, hosts and replicas. Target and link faults need no handling
+//! here, because `truth` and `link` look them up on demand.
 
 use super::World;
 use crate::scenario::FaultKind;
@@ -71,7 +70,7 @@ impl World {
         }
     }
 
-    /// Whether another fault of this kind is on.
+    /// Returns `true` if another fault of the given kind is active.
     fn is_still(&self, kind: FaultKind, except: usize, agent: Option<usize>) -> bool {
         self.truth.extents.iter().enumerate().any(|(index, extent)| {
             index != except
@@ -81,7 +80,7 @@ impl World {
         })
     }
 
-    /// The replicas a fault of the control plane hits.
+    /// Returns the replicas that a control plane fault affects.
     fn hit(&self, replica: Option<u32>) -> Vec<usize> {
         match replica {
             Some(number) => vec![number as usize - 1],

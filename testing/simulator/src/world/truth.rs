@@ -1,7 +1,7 @@
-//! How the targets really are, and what a check of one finds.
+//! The ground truth: how targets really behave, and the result of checking them.
 //!
-//! Nothing here knows a rule of the product but what a monitor expects of an
-//! answer: that is what "fails" means.
+//! This module is independent of HyperVerge's alerting logic. A target fails if its response
+//! doesn't meet the monitor's expectations.
 
 use super::cast::{AgentIndex, Cast, CastMonitor, MonitorIndex, RegionIndex};
 use crate::random::Random;
@@ -10,10 +10,10 @@ use hyperverge_protocol::monitor::Kind;
 use hyperverge_protocol::outcome::Outcome;
 use std::collections::BTreeSet;
 
-/// What a target answers under `status`.
+/// The HTTP status that a target returns during a `status` fault.
 const ERROR: u16 = 500;
 
-/// How a target fails, worse last.
+/// How badly a target fails, in increasing order of severity.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
 pub enum Failure {
     Degraded,
@@ -21,7 +21,7 @@ pub enum Failure {
 }
 
 impl Failure {
-    /// The word for people.
+    /// Returns the name used in reports.
     pub fn as_str(self) -> &'static str {
         match self {
             Self::Degraded => "degraded",
@@ -30,51 +30,51 @@ impl Failure {
     }
 }
 
-/// A fault's true extent. One that breaks some monitors more than others has two, one for
-/// each way.
+/// The monitors, regions and agents that a fault really affects. A fault that takes some monitors
+/// down and degrades others has one effect for each level.
 #[derive(Debug, Clone)]
 pub struct Extent {
-    /// Its place in the scenario.
+    /// Index of the fault in the scenario.
     pub fault: usize,
     pub kind: FaultKind,
-    /// ms since the start.
+    /// Start time, in milliseconds since the start of the run.
     pub from: i64,
     pub until: i64,
-    /// The share of requests that are hit.
+    /// Fraction of requests affected.
     pub share: f64,
-    /// What it breaks, in their order: targets' faults only.
+    /// The affected monitors, sorted by index. Empty except for target faults.
     pub monitors: Vec<MonitorIndex>,
     pub regions: Vec<RegionIndex>,
-    /// Agents that have it: faults of agents and links only.
+    /// The affected agents. Empty except for agent and link faults.
     pub agents: Vec<AgentIndex>,
     pub failure: Failure,
     fault_data: Fault,
 }
 
-/// See the module's head.
+/// The effects of a scenario's faults, indexed by monitor and by agent.
 #[derive(Debug)]
 pub struct Truth {
     pub extents: Vec<Extent>,
-    /// Faults that may break a monitor, or an agent's checks.
+    /// Indices of the effects that apply to each monitor.
     by_monitor: Vec<Vec<usize>>,
+    /// Indices of the effects that apply to each agent.
     by_agent: Vec<Vec<usize>>,
 }
 
-/// What a check finds.
+/// The result of a simulated check.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct Answer {
     pub outcome: Outcome,
-    /// A word of `protocol::outcome::Reason`; empty when ok.
+    /// The string form of a `protocol::outcome::Reason`, or empty on success.
     pub reason: &'static str,
-    /// ms.
     pub took: i64,
     pub status: u32,
-    /// Something was reached.
+    /// Whether the check reached the target.
     pub reached: bool,
 }
 
 impl Truth {
-    /// Resolves the scenario's faults.
+    /// Resolves the scenario's faults to the monitors, regions and agents that they affect.
     pub fn of(scenario: &Scenario, cast: &Cast) -> Self {
         let faults = (0..).zip(&scenario.faults);
         let extents: Vec<Extent> =
@@ -88,7 +88,7 @@ impl Truth {
         Self { extents, by_monitor, by_agent }
     }
 
-    /// How `monitor` fails as seen from `region` at `at`.
+    /// Returns the worst failure of `monitor` in `region` at time `at`.
     pub fn failure_at(
         &self,
         monitor: MonitorIndex,
@@ -98,7 +98,7 @@ impl Truth {
         self.hitting(monitor, region).filter(|extent| extent.is_on(at)).map(|it| it.failure).max()
     }
 
-    /// Whether it failed at some time from `from` to `until`.
+    /// Returns `true` if `monitor` fails in `region` at any time between `from` and `until`.
     pub fn fails_within(
         &self,
         monitor: MonitorIndex,
@@ -109,7 +109,8 @@ impl Truth {
         self.hitting(monitor, region).any(|extent| extent.from < until && extent.until > from)
     }
 
-    /// Whether it failed now and then at some time from `from` to `until`.
+    /// Returns `true` if `monitor` fails intermittently in `region` at any time between `from` and
+    /// `until`.
     pub fn fails_in_part(
         &self,
         monitor: MonitorIndex,
@@ -121,7 +122,7 @@ impl Truth {
         all.any(|it| it.comes_and_goes() && it.from < until && it.until > from)
     }
 
-    /// The faults that hit `monitor` anywhere at `at`.
+    /// Returns the faults that affect `monitor` in any region at time `at`.
     pub fn hitting_at(&self, monitor: MonitorIndex, at: i64) -> impl Iterator<Item = &Extent> {
         let all = self.by_monitor[monitor].iter().map(|index| &self.extents[*index]);
         all.filter(move |extent| extent.is_on(at))
@@ -134,7 +135,7 @@ impl Truth {
             .filter(move |extent| extent.regions.contains(&region))
     }
 
-    /// The faults of `agent` itself that are on at `at`.
+    /// Returns the faults that affect `agent` at time `at`.
     pub fn of_agent(&self, agent: AgentIndex, at: i64) -> impl Iterator<Item = &Extent> {
         self.by_agent[agent]
             .iter()
@@ -142,7 +143,7 @@ impl Truth {
             .filter(move |extent| (extent.from..extent.until).contains(&at))
     }
 
-    /// Whether `agent` had such a fault at some time from `from` to `until`.
+    /// Returns `true` if `agent` had a fault matching `predicate` between `from` and `until`.
     pub fn agent_had(
         &self,
         agent: AgentIndex,
@@ -156,7 +157,7 @@ impl Truth {
             .any(|extent| extent.from < until && extent.until >= from && such(extent.kind))
     }
 
-    /// What a check that starts at `at` finds.
+    /// Simulates a check that starts at time `at`.
     pub fn answer(
         &self,
         cast: &Cast,
@@ -172,6 +173,7 @@ impl Truth {
         {
             return answer;
         }
+
         let mut late = 0;
         for extent in self.hitting(monitor, region).filter(|extent| extent.is_on(at)) {
             if !random.chance(extent.share) {
@@ -187,17 +189,18 @@ impl Truth {
 }
 
 impl Extent {
-    /// Whether it breaks a monitor, wherever.
+    /// Returns `true` if the fault affects `monitor` in any region.
     pub fn breaks(&self, monitor: MonitorIndex) -> bool {
         self.monitors.binary_search(&monitor).is_ok()
     }
 
-    /// Whether it hits now and then, rather than from its begin to its end.
+    /// Returns `true` if the fault flaps or affects only some requests.
     pub fn comes_and_goes(&self) -> bool {
         self.share < 1.0 || self.kind == FaultKind::Flap
     }
 
-    /// Whether it hits at `at`: a flapping target does so in turns.
+    /// Returns `true` if the fault is active at time `at`. A flapping fault is only active in its
+    /// down phases.
     pub fn is_on(&self, at: i64) -> bool {
         if !(self.from..self.until).contains(&at) {
             return false;
@@ -222,6 +225,7 @@ fn extents(cast: &Cast, index: usize, fault: &Fault) -> Vec<Extent> {
         let everyone = everywhere && fault.agents.is_empty();
         everyone || fault.agents.contains(&cast.name) || (!everywhere && region_named(cast.region))
     };
+
     let ours = matches!(side, Side::Agent | Side::Link);
     let extent = Extent {
         fault: index,
@@ -238,6 +242,7 @@ fn extents(cast: &Cast, index: usize, fault: &Fault) -> Vec<Extent> {
     if side != Side::Target {
         return vec![extent];
     }
+
     let regions: Vec<RegionIndex> =
         (0..cast.regions.len()).filter(|region| everywhere || region_named(*region)).collect();
     let extent = Extent { regions, ..extent };
@@ -248,6 +253,7 @@ fn extents(cast: &Cast, index: usize, fault: &Fault) -> Vec<Extent> {
         };
         (0..cast.monitors.len()).filter(hit).collect::<Vec<_>>()
     };
+
     let ways = [Failure::Down, Failure::Degraded].map(|failure| (failure, failing(failure)));
     let some = ways.into_iter().filter(|(_, monitors)| !monitors.is_empty());
     let some = some.map(|(failure, monitors)| Extent { failure, monitors, ..extent.clone() });
@@ -255,7 +261,7 @@ fn extents(cast: &Cast, index: usize, fault: &Fault) -> Vec<Extent> {
     if some.is_empty() { vec![extent] } else { some }
 }
 
-/// Whether `pattern` is a monitor's name, or its beginning with a `*`.
+/// Returns `true` if `name` matches `pattern`, which is an exact name or a prefix followed by `*`.
 pub(crate) fn is_name_of(pattern: &str, name: &str) -> bool {
     match pattern.strip_suffix('*') {
         Some(beginning) => name.starts_with(beginning),
@@ -263,7 +269,8 @@ pub(crate) fn is_name_of(pattern: &str, name: &str) -> bool {
     }
 }
 
-/// Whether a fault names a monitor, whether it breaks it or not.
+/// Returns `true` if the fault selects the monitor, regardless of whether it makes the monitor
+/// fail.
 pub(crate) fn is_named(fault: &Fault, monitor: &CastMonitor) -> bool {
     fault.monitors.iter().any(|pattern| is_name_of(pattern, monitor.name()))
         || fault.hosts.contains(&monitor.monitor.host)
@@ -273,7 +280,7 @@ pub(crate) fn is_named(fault: &Fault, monitor: &CastMonitor) -> bool {
             .any(|network| monitor.monitor.address.starts_with(network.as_str()))
 }
 
-/// How a fault breaks a monitor, if it does.
+/// Returns how badly the fault affects the monitor, or `None` if its checks still succeed.
 fn failure_by(fault: &Fault, monitor: &CastMonitor) -> Option<Failure> {
     let spec = &monitor.monitor.spec;
     let down = |fails: bool| fails.then_some(Failure::Down);
@@ -284,7 +291,7 @@ fn failure_by(fault: &Fault, monitor: &CastMonitor) -> Option<Failure> {
             let taken = spec.expect.status.iter().any(|range| range.contains(ERROR));
             down(spec.kind == Kind::Http && !taken)
         }
-        // Nothing is connected to.
+        // ICMP checks don't open a connection, so they are unaffected.
         FaultKind::Refuse | FaultKind::Reset | FaultKind::Flap => down(spec.kind != Kind::Icmp),
         FaultKind::Slow => {
             let answer = answered(
@@ -301,7 +308,7 @@ fn failure_by(fault: &Fault, monitor: &CastMonitor) -> Option<Failure> {
     }
 }
 
-/// An answer that came after `took` ms.
+/// Returns the result of a check whose response takes `duration_ms`.
 fn answered(monitor: &CastMonitor, took: i64) -> Answer {
     let spec = &monitor.monitor.spec;
     let over = |limit: Option<_>| limit.is_some_and(|limit| took > ms(limit));
@@ -321,7 +328,7 @@ fn failure(reason: &'static str, took: i64, reached: bool) -> Answer {
     Answer { outcome: Outcome::Fail, reason, took, status: 0, reached }
 }
 
-/// What a fault of the target makes of a check; `None` where it only delays it.
+/// Returns the failure caused by a target fault, or `None` if the fault only delays the response.
 fn failed(kind: FaultKind, timeout: i64, well: i64) -> Option<Answer> {
     Some(match kind {
         FaultKind::Refuse | FaultKind::Flap => failure("connect_refused", well / 2, false),
@@ -334,7 +341,7 @@ fn failed(kind: FaultKind, timeout: i64, well: i64) -> Option<Answer> {
     })
 }
 
-/// What an agent's own trouble makes of its checks.
+/// Returns the failure caused by an agent fault, or `None` if the check is unaffected.
 fn own_trouble(kind: FaultKind, monitor: &CastMonitor) -> Option<Answer> {
     let by_name = monitor.monitor.has_name();
     match kind {
@@ -348,7 +355,7 @@ fn own_trouble(kind: FaultKind, monitor: &CastMonitor) -> Option<Answer> {
     }
 }
 
-/// Regions in which at least one of `agents` is.
+/// Returns the regions that contain at least one of `agents`.
 pub fn regions_of(cast: &Cast, agents: &[AgentIndex]) -> BTreeSet<RegionIndex> {
     agents.iter().map(|agent| cast.agents[*agent].region).collect()
 }

@@ -1,12 +1,12 @@
-//! The command line as a script drives it: arguments in, exit code, JSON and errors out.
+//! Tests the simulator CLI's exit codes, JSON output and error messages.
 
 use serde_json::Value;
 use std::collections::{BTreeMap, BTreeSet};
 use std::path::{Path, PathBuf};
 use std::process::{Command, Output};
 
-/// Three regions; an outage that two of them see and one page tells, one that nobody is told
-/// of, and a region that is cut off.
+/// A three-region scenario with a two-region outage that alerts once, a single-region outage that
+/// doesn't alert, and a partitioned region.
 const STORY: &str = r#"
     settle = "11m"
     regions = ["eu-west", "us-east", "ap-south"]
@@ -50,7 +50,7 @@ const STORY: &str = r#"
     detected_within = "44s"
 "#;
 
-/// A file of its own for each test, gone when it is over.
+/// A temporary file that is deleted on drop.
 struct Written(PathBuf);
 
 impl Written {
@@ -92,6 +92,7 @@ fn a_run_is_a_table_in_the_order_of_time() {
     let output = sim(&["run", file.path()]);
     assert_eq!(output.status.code(), Some(0), "{}", text(&output.stderr));
     assert_eq!(text(&output.stderr), "");
+
     let table = text(&output.stdout);
     let lines: Vec<(&str, &str)> = table
         .lines()
@@ -129,13 +130,15 @@ fn the_seed_of_the_file_gives_way_to_the_argument() {
     assert_eq!(json(&["run", file.path(), "--json", "--seed", "6"])["seed"], 6);
 }
 
-/// Every key of an object with what it may hold: the words of testing/simulator/README.md.
+/// Asserts that `value` has exactly the keys and types in `schema`, as documented in
+/// `testing/simulator/README.md`.
 fn shape(value: &Value, wanted: &str) {
     let object = value.as_object().unwrap_or_else(|| panic!("no object: {value}"));
     let wanted = wanted.split(',').filter_map(|field| field.trim().split_once(' '));
     let wanted: BTreeMap<&str, &str> = wanted.collect();
     let keys: Vec<&str> = object.keys().map(String::as_str).collect();
     assert_eq!(keys, wanted.keys().copied().collect::<Vec<_>>(), "{value}");
+
     for (key, kinds) in wanted {
         let found = match &object[key] {
             Value::Null => "null",
@@ -150,7 +153,7 @@ fn shape(value: &Value, wanted: &str) {
     }
 }
 
-/// The list under `key`, each of `wanted` shape.
+/// Returns the array under `key`, asserting that each element matches `schema`.
 fn shapes<'a>(report: &'a Value, key: &str, wanted: &str) -> &'a Vec<Value> {
     let list = report[key].as_array().expect("a list");
     assert!(!list.is_empty(), "no {key} to look at");
@@ -203,6 +206,7 @@ fn incidents_with_scope_and_members_are_as_documented() {
     let incidents = shapes(&report, "incidents", incident);
     let event = "at_ms integer, kind text, verdict text, scope text, summary text, reasons list";
     incidents.iter().for_each(|it| _ = shapes(it, "events", event));
+
     let group = "id integer, cause_kind text, cause text, quiet bool, opened_ms integer, \
                  resolved_ms integer|null, members list";
     let groups = shapes(&report, "groups", group);
@@ -213,6 +217,7 @@ fn incidents_with_scope_and_members_are_as_documented() {
     assert_eq!(subjects, ["account", "shop"].into());
     assert!(of_group.iter().all(|it| it["widest_scope"] == "regional" && it["paged"] == true));
     assert!(of_group.iter().all(|it| it["group"] == groups[0]["id"]));
+
     let region = |it: &&Value| it["subject_kind"] == "region" && it["subject"] == "ap-south";
     assert_eq!(incidents.iter().filter(region).count(), 1);
 }
@@ -240,6 +245,7 @@ fn detection_delays_are_as_documented() {
                      group_wait_ms integer|null, pages integer";
     let detections = shapes(&report, "detections", detection);
     assert_eq!(detections.len(), 2, "one for each fault of a target");
+
     let found = &detections[0];
     assert_eq!((&found["reach_quorum"], &found["detected"]), (&2.into(), &2.into()));
     let downs = report["verdicts"].as_array().unwrap().iter().filter(|it| it["to"] == "down");
@@ -248,6 +254,7 @@ fn detection_delays_are_as_documented() {
         downs.flat_map(|it| it["at_ms"].as_i64()).map(|at| at - begin).collect();
     after.sort_unstable();
     assert_eq!(found["verdict_delay_ms"], serde_json::json!([after[0], after[1], after[1]]));
+
     let (page, waited) = (&found["page_delay_ms"], &found["group_wait_ms"]);
     let notified = begin + page.as_i64().unwrap() + waited.as_i64().unwrap();
     assert_eq!(report["pages"][0]["at_ms"], notified);
@@ -267,6 +274,7 @@ fn an_expectation_that_is_not_met_is_exit_code_1() {
         report["expectations"].as_array().unwrap().iter().filter(unmet).collect();
     assert_eq!(unmet.len(), 1);
     assert_eq!((&unmet[0]["what"], &unmet[0]["wanted"]), (&"opened".into(), &"2".into()));
+
     let table = sim(&["run", file.path()]);
     assert_eq!(table.status.code(), Some(1));
     assert!(text(&table.stdout).contains("NOT AS EXPECTED: opened 1 (wanted 2)"));
@@ -294,11 +302,13 @@ fn a_scenario_that_is_wrong_is_exit_code_2_and_names_the_key_and_the_rule() {
         assert!(said.contains(file.path()), "{said}");
         assert!(said.contains("faults[0].by is not for `refuse`"), "{said}");
     }
+
     let misspelt = Written::new("misspelt.toml", &wrong);
     let said = sim(&["run", misspelt.path(), "--json"]);
     assert_eq!((said.status.code(), text(&said.stdout)), (Some(2), ""));
     let rule = "monitors[0].intervall is not a known field; did you mean `interval`?";
     assert!(text(&said.stderr).contains(rule), "{}", text(&said.stderr));
+
     let syntax = Written::new("syntax.toml", "regions = [");
     assert_eq!(sim(&["run", syntax.path()]).status.code(), Some(2));
 }
@@ -334,7 +344,7 @@ fn check_says_what_it_read() {
     assert!(text(&output.stdout).contains("good, 1 monitor, 1 fault\n"));
 }
 
-/// What is made up and shown is a file like any other.
+/// The output of `seeds --show` must pass the same validation as a handwritten file.
 #[test]
 fn what_seeds_show_can_be_run() {
     for seed in ["1", "2", "3", "4", "5", "6", "7", "8"] {

@@ -1,6 +1,7 @@
-//! The tests of the simulator, and of the product in it.
+//! Integration tests for the simulator and the production logic that it runs.
 //!
-//! They are one program, because each further program is linked again after every change.
+//! The tests share one binary, because each additional binary has to be relinked after every
+//! change.
 
 mod command;
 mod notifications;

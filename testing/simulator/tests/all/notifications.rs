@@ -1,11 +1,11 @@
-//! The committed notifications are what the product sends today. The manual has three of them, in
-//! docs/reference/notifications/. The others are in tests/notifications/.
+//! Checks that the committed notification snapshots match the current output. Three are in
+//! `docs/reference/notifications/`, and the rest are in `tests/notifications/`.
 
 use hyperverge_sim::command::load;
 use hyperverge_sim::notifications::page;
 use std::path::Path;
 
-/// `make notifications` writes them anew.
+/// Run `make notifications` to update the snapshots.
 #[test]
 fn the_committed_pages_are_what_is_sent() {
     let here = Path::new(env!("CARGO_MANIFEST_DIR"));
@@ -13,6 +13,7 @@ fn the_committed_pages_are_what_is_sent() {
         here.join("notifications").read_dir().unwrap().map(|entry| entry.unwrap().path()).collect();
     scenarios.sort();
     assert_eq!(scenarios.len(), 12);
+
     for scenario in scenarios {
         let name = scenario.file_stem().unwrap().to_str().unwrap();
         let example = here.join(format!("../../docs/reference/notifications/{name}.md"));
@@ -22,6 +23,7 @@ fn the_committed_pages_are_what_is_sent() {
             here.join(format!("tests/notifications/{name}.md"))
         };
         let committed = std::fs::read_to_string(&committed).unwrap();
+
         let sent = page(&load(&scenario).unwrap());
         let differs = committed.lines().zip(sent.lines()).find(|(then, now)| then != now);
         assert!(

@@ -1,14 +1,15 @@
-//! The table "With a majority as quorum" of docs/concepts/incidents.md: who is notified, and when.
+//! Verifies the alert timings in the "With a majority as quorum" table in
+//! `docs/concepts/incidents.md`.
 
 #![expect(clippy::unwrap_used, reason = "a test fails by panicking")]
 
 use hyperverge_sim::command::simulate;
 use hyperverge_sim::scenario::read;
 
-/// When the target fails, ms.
+/// Time at which the target starts failing, in milliseconds.
 const FAILS_AT: i64 = 780_000;
 
-/// How long after the failure the default channel is notified that the service is down, ms.
+/// Returns the delay from the failure to the outage alert on the default channel, in milliseconds.
 fn notified_after(regions: usize, failing: usize, offline: bool) -> Option<i64> {
     let names: Vec<String> = (1..=regions).map(|number| format!("r{number}")).collect();
     let some = |names: &[String]| format!("{names:?}");
@@ -36,6 +37,7 @@ fn notified_after(regions: usize, failing: usize, offline: bool) -> Option<i64> 
             "\n[[faults]]\nkind = \"partition\"\nat = \"4m\"\nfor = \"17m\"\nregions = {last}\n"
         ));
     }
+
     let report = simulate(&read(&text, "table").unwrap(), 1);
     assert_eq!(report.violations, Vec::<String>::new(), "{text}");
     let mut pages = report.pages.iter();

@@ -1,5 +1,4 @@
-//! The scenarios beside the crate show what they say, and those that once failed
-//! do not fail again.
+//! Runs the bundled example and regression scenarios, and checks their expectations.
 
 use hyperverge_sim::command::{load, simulate};
 use hyperverge_sim::report::Report;
@@ -49,7 +48,7 @@ fn a_quorum_of_regions_is_believed_whatever_the_seed() {
     }
 }
 
-/// The last column of the table of faults in testing/simulator/README.md.
+/// Verifies the last column of the fault table in `testing/simulator/README.md`.
 #[test]
 fn every_kind_of_fault_is_shown_where_the_manual_says() {
     let root = Path::new(env!("CARGO_MANIFEST_DIR"));
@@ -59,6 +58,7 @@ fn every_kind_of_fault_is_shown_where_the_manual_says() {
     let words = |cell: &str| -> BTreeSet<String> {
         cell.split('`').skip(1).step_by(2).map(str::to_owned).collect()
     };
+
     let (mut named, mut documented) = (BTreeSet::new(), BTreeSet::new());
     for row in faults.lines().filter(|line| line.starts_with("| `")) {
         let cells: Vec<&str> = row.trim_matches('|').split('|').collect();
@@ -72,6 +72,7 @@ fn every_kind_of_fault_is_shown_where_the_manual_says() {
         named.extend(shown);
         documented.extend(kinds);
     }
+
     for path in files("scenarios") {
         let scenario = load(&path).unwrap();
         for fault in &scenario.faults {
@@ -81,7 +82,7 @@ fn every_kind_of_fault_is_shown_where_the_manual_says() {
     assert_eq!(documented.len(), 21, "{documented:?}");
 }
 
-/// What a fault does to one monitor says nothing about what it does to another.
+/// The same fault can take one monitor down, degrade another and leave a third unaffected.
 #[test]
 fn one_fault_fails_each_monitor_in_its_own_way() {
     let text = r#"
@@ -111,6 +112,7 @@ fn one_fault_fails_each_monitor_in_its_own_way() {
         monitors = ["*"]
         latency = "2s"
     "#;
+
     let report = shown(&read(text, "mixed").unwrap());
     let truth: Vec<_> = report.truth.iter().map(|it| (it.failure, it.monitors.clone())).collect();
     let one = |name: &str| vec![name.to_owned()];
@@ -128,8 +130,8 @@ fn replicas_race() {
     assert!(report.counts.conflicts > 0, "no transaction met another");
 }
 
-/// 2,800 monitors behind one upstream, looked at for ten minutes.
-/// With a quarter of its monitors. `make campaign NAME=seeds` runs the whole scenario.
+/// The full scenario checks 2,800 monitors behind one upstream for ten minutes. This test uses a
+/// quarter of them, and `make campaign NAME=seeds` runs them all.
 #[test]
 fn a_shared_upstream_is_one_page() {
     let path = Path::new(env!("CARGO_MANIFEST_DIR")).join("scenarios/shared-upstream.toml");
@@ -169,7 +171,7 @@ fn a_minimal_scenario_runs() {
     assert!(report.counts.checks > 0);
 }
 
-/// Each line: what is wrong, and what the problem must name.
+/// Each case is an invalid scenario and the text that its error must contain.
 #[test]
 fn what_is_wrong_is_named_with_its_field_and_rule() {
     let with = |head: &str, monitor: &str, fault: &str| {

@@ -1,14 +1,16 @@
-//! A few hundred seeds; `make campaign NAME=seeds` runs ten thousand.
+//! Runs a few hundred generated scenarios. `make campaign NAME=seeds` runs ten thousand.
 
 use hyperverge_sim::{campaign, command};
 use std::ops::Range;
 
-/// Each range must be long enough to meet every kind of event.
+/// Asserts that all invariants hold for `seeds`. The range must be large enough to produce every
+/// kind of event.
 fn hold(seeds: Range<u64>) {
     let count = seeds.end - seeds.start;
     let summary = campaign::run(seeds.start, count);
     assert!(summary.broken.is_empty(), "{summary}");
     assert_eq!(summary.seeds, count);
+
     for (what, count) in [
         ("notices", summary.pages),
         ("checks of bursts", summary.confirmation_checks),

@@ -1,4 +1,5 @@
-//! Whatever a scenario says and nothing would come of is refused, by its key and the rule.
+//! Tests that strict validation rejects settings that have no effect, and reports the field and
+//! rule.
 
 use hyperverge_sim::generate;
 use hyperverge_sim::scenario::{read, read_written};
@@ -12,7 +13,7 @@ name = "shop"
 target = "https://shop.example.com"
 interval = "30s"
 "#;
-/// Watched from one region, without TLS, by address.
+/// A single-region monitor that targets an IP address without TLS.
 const DOOR: &str = r#"
 [[monitors]]
 name = "door"
@@ -24,7 +25,7 @@ fn problems(text: &str) -> String {
     read_written(text, "bad").expect_err("something wrong").to_string()
 }
 
-/// Each must be refused by exactly this sentence's beginning, and nothing beside it.
+/// Asserts that the scenario has exactly one error, and that it starts with `expected`.
 fn refused(text: &str, wanted: &str) {
     let error = problems(text);
     let lines: Vec<&str> = error.lines().collect();
@@ -129,12 +130,14 @@ fn times_beyond_all_bounds_are_named_and_nothing_overflows() {
     let never = "600000000000s";
     let fault = format!("kind = \"control_clock\"\nby = \"-{never}\"");
     refused(&with_fault(&fault), "faults[0].by");
+
     let far = with_fault(&format!(
         "kind = \"slow\"\nfor = \"{never}\"\nmonitors = [\"shop\"]\nlatency = \"{never}\""
     ));
     let error = problems(&far);
     assert!(error.contains("duration must be from 1s to 7d"), "{error}");
     assert!(error.contains("faults[0].latency must be"), "{error}");
+
     let hold = format!(
         "{REGIONS}{SHOP}[[silences]]\nat = \"{never}\"\nfor = \"{never}\"\nmatchers.monitors = [\"*\"]"
     );
@@ -199,13 +202,14 @@ fn a_fault_hits_somebody() {
     refused(&by_address, "faults[0].kind hits no check");
 }
 
-/// Each kind hurts what it can hurt, and of that only what expects otherwise.
+/// A fault only affects monitors whose protocol it applies to and whose expectations it violates.
 #[test]
 fn fault_fails_only_monitors_that_use_the_broken_part() {
     let monitor = |more: &str| format!("{REGIONS}[[monitors]]\nname = \"a\"\n{more}\n");
     let fault = |kind: &str| {
         format!("[[faults]]\nkind = \"{kind}\"\nat = \"5m\"\nfor = \"1m\"\nmonitors = [\"a\"]\n")
     };
+
     let ping = monitor("kind = \"icmp\"\ntarget = \"www.example.com\"");
     for kind in ["refuse", "reset", "status", "certificate"] {
         let wanted = format!("faults[0].monitors names `a`, which `{kind}` does not affect");
@@ -213,9 +217,11 @@ fn fault_fails_only_monitors_that_use_the_broken_part() {
     }
     accepted(&format!("{ping}{}", fault("hang")));
     accepted(&format!("{ping}{}", fault("name")));
+
     let port = monitor("kind = \"tcp\"\ntarget = \"www.example.com:25\"");
     accepted(&format!("{port}{}", fault("refuse")));
     refused(&format!("{port}{}", fault("status")), "faults[0].monitors names `a`, which `status`");
+
     let tolerant = monitor("target = \"http://a.example\"\nexpect.status = [\"200-599\"]");
     refused(
         &format!("{tolerant}{}", fault("status")),
@@ -248,6 +254,7 @@ fn a_monitor_says_nothing_that_a_simulated_target_passes_over() {
     ] {
         refused(&shop(more), wanted);
     }
+
     for same in [
         "enabled = true",
         "invert = false",
@@ -371,7 +378,7 @@ fn an_expectation_can_be_met() {
     refused(&text, "expect.opened must be [least, most]");
 }
 
-/// The policies say how long it takes until all is at rest.
+/// The minimum settle time is derived from the monitors' policies.
 #[test]
 fn settle_is_as_long_as_the_policies_need() {
     let text = |head: &str, monitor: &str, faults: &str| {
@@ -382,6 +389,7 @@ fn settle_is_as_long_as_the_policies_need() {
             "[[faults]]\nkind = \"refuse\"\nat = \"{at}\"\nfor = \"1m\"\nmonitors = [\"shop\"]\n"
         )
     };
+
     let once = refuse("5m");
     refused(
         &text("settle = \"59s\"", "", &once),
@@ -390,6 +398,7 @@ fn settle_is_as_long_as_the_policies_need() {
     accepted(&text("settle = \"60s\"", "", &once));
     let slowly = "policy = { recover_after = 5 }";
     refused(&text("settle = \"149s\"", slowly, &once), "settle must be at least 150s");
+
     let again = format!("{once}{}", refuse("10m"));
     refused(&text("settle = \"10m\"", "", &again), "settle must be at least 11m");
     accepted(&text("settle = \"11m\"", "", &again));
@@ -397,6 +406,7 @@ fn settle_is_as_long_as_the_policies_need() {
     accepted(&text("settle = \"1m\"", "", &format!("{once}{}", refuse("40m"))));
     let flap = "[[faults]]\nkind = \"flap\"\nat = \"5m\"\nfor = \"9m\"\ndown = \"1m\"\nup = \"1m\"\nmonitors = [\"shop\"]\n";
     refused(&text("settle = \"5m\"", "", flap), "settle must be at least 11m");
+
     let cut = |lasts: &str| {
         let own = |at: &str| {
             format!("[[faults]]\nkind = \"partition\"\nat = \"{at}\"\nfor = \"{lasts}\"\n")
@@ -406,6 +416,7 @@ fn settle_is_as_long_as_the_policies_need() {
     };
     refused(&text("settle = \"10m\"", "", &cut("90s")), "settle must be at least 11m");
     accepted(&text("settle = \"10m\"", "", &cut("89s")));
+
     let blind =
         "[[faults]]\nkind = \"agent_dns\"\nat = \"10m\"\nfor = \"1m\"\nregions = [\"eu-west\"]\n";
     refused(
@@ -415,6 +426,7 @@ fn settle_is_as_long_as_the_policies_need() {
     let other = DOOR.replace("192.0.2.7", "door.example.net");
     let elsewhere = "regions = [\"us-east\"]";
     accepted(&text("settle = \"10m\"", elsewhere, &format!("{other}{once}{blind}")));
+
     let back = "[[faults]]\nkind = \"control_clock\"\nat = \"5m\"\nby = \"-30m\"\n";
     refused(&text("settle = \"20m\"", "", back), "settle must be at least 31m");
     let left = "settle = \"10m\"\nduration = \"8m\"";
@@ -422,7 +434,7 @@ fn settle_is_as_long_as_the_policies_need() {
     accepted(&text("duration = \"8m\"", "", &once));
 }
 
-/// Without a word, it is as long as they need.
+/// If `settle` is omitted, it defaults to at least the time that the policies need.
 #[test]
 fn settle_grows_with_the_policies() {
     let settle = |interval: &str| {
@@ -435,8 +447,8 @@ fn settle_grows_with_the_policies() {
     assert_eq!(settle("1h"), 2 * 3_600_000 + 60_000);
 }
 
-/// What is made up by chance may say something in vain; its text says it no more, and is
-/// the same run.
+/// Generated scenarios can contain settings that have no effect. Serialising must drop them without
+/// changing the run.
 #[test]
 fn the_text_of_what_is_made_up_says_nothing_in_vain() {
     let mut tidied = 0;
@@ -457,7 +469,7 @@ fn the_text_of_what_is_made_up_says_nothing_in_vain() {
     assert_eq!(tidied, 3);
 }
 
-/// A rule that holds for what is written only: made-up faults may miss.
+/// Generated faults may have no effect, so only handwritten files are validated strictly.
 #[test]
 fn what_is_made_up_may_miss() {
     let text = with_fault("kind = \"certificate\"\nfor = \"1m\"\nmonitors = [\"door\"]");

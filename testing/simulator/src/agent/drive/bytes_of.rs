@@ -1,4 +1,4 @@
-//! A check as a row of a batch.
+//! Converts a simulated check into a result row.
 
 use super::super::Check;
 use crate::world::cast::Cast;
@@ -15,8 +15,9 @@ pub(super) fn row_of(cast: &Cast, check: &Check, answer: &Answer) -> ResultRow {
         Outcome::Policy => wire::Outcome::Policy,
         Outcome::Unsupported => wire::Outcome::Unsupported,
     };
+
     let address = &cast.monitors[check.monitor].monitor.address;
-    // A burst's check has no time of its own to be due.
+    // Confirmation checks aren't scheduled, so use the start time as the due time.
     let due_us = if check.burst.is_some() { check.started_us } else { check.due_ms * 1_000 };
     ResultRow {
         monitor_id: cast.monitors[check.monitor].id.as_bytes().to_vec().into(),
@@ -36,7 +37,7 @@ pub(super) fn row_of(cast: &Cast, check: &Check, answer: &Answer) -> ResultRow {
     }
 }
 
-/// What an agent says of the answer, where a value was expected.
+/// Returns the message that a real agent would report for a failed status or latency expectation.
 fn message(spec: &MonitorSpec, answer: &Answer) -> String {
     let limit = match answer.outcome {
         Outcome::Degraded => spec.warn.latency,
