@@ -1,11 +1,12 @@
-//! What steps 5 and 6 cost on one core, without a database.
+//! Benchmarks correlation and incident handling (steps 5 and 6) on one core, without a database.
 //!
-//! `results` is a thousand observations of as many monitors in one region of
-//! three: all plain successes, or one in a hundred that changes a state and so is
-//! counted, viewed, voted on and planned for. `outage` is a shared upstream that
-//! takes 2,800 monitors in three regions with it: every failure counted, every
-//! vote taken, every incident opened, the agents compared with each other, and all
-//! of it judged for pages, which must be one.
+//! `results` processes one result for each of 1,000 monitors, from one of three regions. Either all
+//! are routine successes, or 1% change state and go through streak counting, voting and incident
+//! planning.
+//!
+//! `outage` simulates a shared upstream failing for 2,800 monitors in three regions. It covers
+//! streak counting, voting, opening incidents, evaluating agent trust and planning notifications,
+//! and must produce a single alert.
 
 #![expect(clippy::unwrap_used, reason = "a benchmark fails by panicking")]
 
@@ -50,7 +51,7 @@ fn check(slots_ago: i64, outcome: Outcome) -> SlotReport {
     })
 }
 
-/// The row after these failures of a region that was steadily up.
+/// Returns the state of a previously healthy region after `failures` consecutive failures.
 fn after_failures(failures: i64) -> Option<StateRow> {
     let before = NOW.div_euclid(INTERVAL_MS) - failures;
     let newest =
@@ -112,7 +113,8 @@ fn decide(name: &str, evaluation: Evaluation) -> Option<incident::Change> {
     incident::plan(&input, NOW).change
 }
 
-/// One batch: where nothing is stored and the observation is plain, nothing is done.
+/// Processes a batch and returns the number of incident changes. Routine successes with no stored
+/// state need no further work.
 fn batch(steps: &[SlotReport]) -> usize {
     let mut changes = 0;
     for step in steps {
@@ -133,6 +135,7 @@ fn results(criterion: &mut Criterion) {
     let mut some = steady.clone();
     some.iter_mut().step_by(100).for_each(|step| *step = check(0, Outcome::Fail));
     assert_eq!((batch(&steady), batch(&some)), (0, RESULTS / 100));
+
     group.bench_function("no_change", |bencher| bencher.iter(|| batch(black_box(&steady))));
     group.bench_function("one_in_a_hundred", |bencher| bencher.iter(|| batch(black_box(&some))));
     group.finish();
@@ -205,7 +208,8 @@ fn watch(number: u128) -> vantage::Watch {
     }
 }
 
-/// Everything from the first failures to the page.
+/// Runs the pipeline from the first failures to the notification plan, and returns the number of
+/// alerts.
 fn outage() -> usize {
     let mut candidates = Vec::new();
     for number in 0..MONITORS {
@@ -214,6 +218,7 @@ fn outage() -> usize {
         let change = decide("shop", evaluation.clone()).unwrap();
         candidates.push(candidate(number, &evaluation, &change));
     }
+
     let agents = REGIONS.iter().map(|region| vantage::Agent {
         id: (*region).to_owned(),
         region_id: (*region).to_owned(),
@@ -226,6 +231,7 @@ fn outage() -> usize {
         open: BTreeSet::new(),
     };
     assert!(vantage::plan(&fleet, NOW).is_empty());
+
     let input = paging::Input { candidates, ..paging::Input::default() };
     paging::plan(&input, NOW).sends.len()
 }

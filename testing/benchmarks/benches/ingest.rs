@@ -1,27 +1,27 @@
-//! What it costs to take a batch of 1000 plain successes into SQLite, beside what
-//! it cannot cost less than.
+//! Benchmarks ingesting batches of 1,000 successful results into SQLite, compared with plain
+//! inserts.
 //!
-//! `bare` inserts the same rows into the same table with sqlx, one prepared INSERT
-//! a row and one transaction a batch: no signature, no judgement, no numbers, no
-//! state. `one_agent` is ingest as a session uses it: signed envelope in, answer
-//! after the commit, one batch at a time. `eight_agents` has eight batches under
-//! way, which share commits. All three write a file of their own with the same
-//! settings (WAL, synchronous=FULL), and each iteration ends on the disk.
+//! `bare` inserts the same rows into the same table with sqlx, using one prepared `INSERT` per row
+//! and one transaction per batch. It skips signatures, validation, batch numbers and monitor state.
+//! `one_agent` ingests as a session does: it submits one signed envelope at a time and waits for
+//! the commit. `eight_agents` keeps eight batches in flight, so that they share commits. Each
+//! variant has its own database file with the same settings (WAL, `synchronous=FULL`), and every
+//! iteration is flushed to disk.
 //!
-//! `correlation_sqlite` is one agent's batches with what follows from them in the same
-//! transaction, the mean of any number of results:
+//! `correlation_sqlite` measures the mean cost per result of one agent's batches, including the
+//! evaluation that runs in the same transaction:
 //!
-//! | | |
+//! | Benchmark | Workload |
 //! |---|---|
-//! | `no_change` | all is well and stays so |
-//! | `one_percent` | of every hundred results one brings a region down or up again, and opens or resolves an incident |
-//! | `all_begin_to_fail` | a shared upstream fails: every one of 2,800 monitors is down, with an incident of its own |
-//! | `all_go_on_failing` | the same a slot later: nothing changes |
+//! | `no_change` | All monitors stay healthy |
+//! | `one_percent` | 1% of results change a region's state and open or resolve an incident |
+//! | `all_begin_to_fail` | A shared upstream fails, opening an incident for each of 2,800 monitors |
+//! | `all_go_on_failing` | The next slot of that outage, in which nothing changes |
 //!
-//! Signing and encoding are the agent's work and are not measured.
+//! Signing and encoding happen on the agent, so they are not measured.
 //!
-//! `DATABASE_URL=postgres://…` measures `postgres` instead, on a database that it empties: `bare` is only the
-//! insert of the same rows, a transaction a batch.
+//! Set `DATABASE_URL=postgres://…` to benchmark PostgreSQL instead. This erases the database. In
+//! that mode, `bare` only inserts the same rows, with one transaction per batch.
 
 #![expect(clippy::unwrap_used, reason = "a benchmark fails by panicking")]
 
@@ -54,14 +54,14 @@ use tempfile::TempDir;
 use tokio::runtime::Runtime;
 use tokio_util::sync::CancellationToken;
 
-/// Rows of one batch: one slot of each monitor.
+/// Number of rows in a batch: one per monitor.
 const ROWS: usize = 1_000;
 const AGENTS: usize = 8;
-/// Slots that lie in the past, each a second: more than any run can use.
+/// Number of past one-second slots available. This is more than any run can use.
 const PAST_SLOTS: i64 = 200_000;
-/// Monitors behind one upstream; more than one batch holds.
+/// Number of monitors behind the shared upstream. This is more than fit in one batch.
 const UPSTREAM: usize = 2_800;
-/// Of [`ROWS`], those that begin to fail with each batch; as many are well again.
+/// Number of monitors that start failing in each batch. The same number recover.
 const CHANGING: usize = ROWS / 200;
 
 struct Agent {
@@ -70,7 +70,7 @@ struct Agent {
     next_number: u64,
 }
 
-/// Ingest on a file of its own, with agents in as many regions.
+/// An ingest pipeline with its own database and one agent per region.
 struct Bench {
     _dir: TempDir,
     shared: Arc<Shared>,
@@ -78,7 +78,7 @@ struct Bench {
     agents: Vec<Agent>,
     monitors: Vec<MonitorId>,
     first_slot: i64,
-    /// Between two slots.
+    /// Time between consecutive slots.
     interval_ms: TimeDelta,
 }
 
@@ -86,7 +86,7 @@ fn url(dir: &Path) -> String {
     format!("sqlite://{}", dir.join("bench.db").display())
 }
 
-/// A PostgreSQL database without anything in it.
+/// Erases the PostgreSQL database at `url` and opens it.
 async fn emptied(url: &str) -> Store {
     let mut connection = sqlx::PgConnection::connect(url).await.unwrap();
     let sql = "DROP SCHEMA public CASCADE; CREATE SCHEMA public";
@@ -96,7 +96,7 @@ async fn emptied(url: &str) -> Store {
 }
 
 impl Bench {
-    /// Inserts rows as ingest does, and nothing else.
+    /// Times only the row inserts that ingest performs.
     async fn insert(&mut self, batches: u64) -> Duration {
         let mut spent = Duration::ZERO;
         for _ in 0..batches {
@@ -113,6 +113,7 @@ impl Bench {
                 received_at: Timestamp::from_secs(slot),
                 complete_through: None,
             };
+
             let began = clock::monotonic();
             let mut tx = self.shared.store.begin().await.unwrap();
             assert_eq!(results::insert(&mut tx, &origin, &rows).await.unwrap(), ROWS as u64);
@@ -122,12 +123,13 @@ impl Bench {
         spent
     }
 
-    /// Agents that look each second, for a long time now.
+    /// Creates agents that have been checking once per second for a long time.
     async fn new(agents: usize) -> Self {
         Self::of(agents, ROWS, TimeDelta::from_secs(1), TimeDelta::from_secs(PAST_SLOTS)).await
     }
 
-    /// Agents that look so often that a run is over before its slots are history.
+    /// Creates an agent with a very short interval, so that the run ends before its results become
+    /// too old to affect the live state.
     async fn lively(monitors: usize) -> Self {
         Self::of(1, monitors, TimeDelta::from_millis(1), TimeDelta::from_mins(1)).await
     }
@@ -145,6 +147,7 @@ impl Bench {
         };
         let keys = Keys::generate(&mut clock::rng());
         let shared = Arc::new(Shared::new(store, keys, Settings::default()));
+
         let organisation = clock::new_id();
         let mut tx = shared.store.begin().await.unwrap();
         let first_slot = (tx.now().await.unwrap() - past_ms).div_euclid(interval_ms);
@@ -155,6 +158,7 @@ impl Bench {
         for index in 0..agents {
             enrolled.push(enrol(&mut tx, organisation, index).await);
         }
+
         let mut ids = Vec::new();
         for index in 0..monitors {
             let json = format!(
@@ -179,23 +183,25 @@ impl Bench {
             }
             ids.push(id);
         }
+
         tx.execute("UPDATE monitor_states SET verdict = 'up'", params![]).await.unwrap();
         let confirmations = "UPDATE agents SET capabilities = '[\"burst:1\"]'";
         tx.execute(confirmations, params![]).await.unwrap();
         tx.commit().await.unwrap();
+
         let (ingest, running) = ingest(shared.clone(), CancellationToken::new());
         tokio::spawn(running);
         let monitors = ids;
         Self { _dir: dir, shared, ingest, agents: enrolled, monitors, first_slot, interval_ms }
     }
 
-    /// The agent's next batch, signed.
+    /// Returns the agent's next signed batch, in which all checks succeed.
     fn envelope(&mut self, agent: usize) -> Envelope {
         let all = 0..self.monitors.len();
         self.seen(agent, all, self.agents[agent].next_number.cast_signed(), |_| false)
     }
 
-    /// The agent's next batch, signed: what it saw of `monitors` in a slot.
+    /// Returns the agent's next signed batch, with the results for `monitors` in `slot`.
     fn seen(
         &mut self,
         agent: usize,
@@ -207,6 +213,7 @@ impl Bench {
         let agent = &mut self.agents[agent];
         let number = agent.next_number;
         agent.next_number += 1;
+
         let fingerprint = Fingerprint::of(&agent.source.public_key);
         let rows = monitors.map(|index| {
             let well = row(self.monitors[index], slot, interval_ms);
@@ -224,7 +231,7 @@ impl Bench {
         seal(Purpose::ResultBatch, batch.encode_to_vec().into(), &agent.key)
     }
 
-    /// Hands in the first agent's batches together, and says how long it took.
+    /// Submits the first agent's batches concurrently and returns the elapsed time.
     async fn submit(&self, envelopes: &[Envelope]) -> Duration {
         let source = &self.agents[0].source;
         let began = clock::monotonic();
@@ -235,8 +242,8 @@ impl Bench {
         began.elapsed()
     }
 
-    /// `batches` of one slot of every monitor each, of which some begin to fail and as
-    /// many are well again.
+    /// Times batches with one result per monitor, in which `changing` monitors start failing and as
+    /// many recover.
     async fn change(&mut self, batches: u64, changing: usize) -> Duration {
         let mut spent = Duration::ZERO;
         for _ in 0..batches {
@@ -250,8 +257,8 @@ impl Bench {
         spent
     }
 
-    /// `times` all that is behind an upstream fails, twice each time, and is well again;
-    /// how long the first and the second slot took.
+    /// Repeatedly fails all monitors for two slots and then recovers them. Returns the total time
+    /// spent on the first and on the second slot.
     async fn upstream(&mut self, times: u64) -> [Duration; 2] {
         let mut spent = [Duration::ZERO; 2];
         for _ in 0..times {
@@ -269,7 +276,7 @@ impl Bench {
         spent
     }
 
-    /// Takes `rounds` batches of every agent, a round at a time, and says how long it took.
+    /// Ingests one batch per agent in each round, and returns the total time.
     async fn take(&mut self, rounds: u64) -> Duration {
         let mut spent = Duration::ZERO;
         for _ in 0..rounds {
@@ -382,7 +389,7 @@ fn row(monitor_id: MonitorId, slot: i64, interval_ms: TimeDelta) -> ResultRow {
     }
 }
 
-/// What is stored of [`row`].
+/// Returns the stored form of [`success_row`].
 fn new_result(monitor_id: MonitorId, slot: i64) -> NewResult {
     let due_us = Timestamp::from_secs(slot).to_micros();
     NewResult {
@@ -406,7 +413,7 @@ fn new_result(monitor_id: MonitorId, slot: i64) -> NewResult {
     }
 }
 
-/// The floor: the rows and nothing else.
+/// The baseline, which only inserts rows.
 struct Bare {
     _dir: TempDir,
     connection: SqliteConnection,
@@ -461,6 +468,7 @@ fn on_postgres(criterion: &mut Criterion, runtime: &Runtime) {
     group.bench_function(BenchmarkId::new("bare", ROWS), |bencher| {
         bencher.iter_custom(|batches| runtime.block_on(bare.insert(batches)));
     });
+
     group.throughput(Throughput::Elements((ROWS * AGENTS) as u64));
     let mut eight = runtime.block_on(Bench::new(AGENTS));
     group.bench_function(BenchmarkId::new("eight_agents", ROWS), |bencher| {
@@ -474,16 +482,19 @@ fn benchmark(criterion: &mut Criterion) {
     if std::env::var_os("DATABASE_URL").is_some() {
         return on_postgres(criterion, &runtime);
     }
+
     let mut group = criterion.benchmark_group("ingest_sqlite");
     group.sample_size(20).throughput(Throughput::Elements(ROWS as u64));
     let mut bare = runtime.block_on(Bare::new());
     group.bench_function(BenchmarkId::new("bare", ROWS), |bencher| {
         bencher.iter_custom(|batches| runtime.block_on(bare.take(batches)));
     });
+
     let mut one = runtime.block_on(Bench::new(1));
     group.bench_function(BenchmarkId::new("one_agent", ROWS), |bencher| {
         bencher.iter_custom(|batches| runtime.block_on(one.take(batches)));
     });
+
     group.throughput(Throughput::Elements((ROWS * AGENTS) as u64));
     let mut eight = runtime.block_on(Bench::new(AGENTS));
     group.bench_function(BenchmarkId::new("eight_agents", ROWS), |bencher| {
@@ -502,6 +513,7 @@ fn correlation(criterion: &mut Criterion, runtime: &Runtime) {
             bencher.iter_custom(|batches| runtime.block_on(bench.change(batches, changing)));
         });
     }
+
     group.throughput(Throughput::Elements(UPSTREAM as u64));
     for (step, name) in [(0, "all_begin_to_fail"), (1, "all_go_on_failing")] {
         let mut bench = runtime.block_on(Bench::lively(UPSTREAM));

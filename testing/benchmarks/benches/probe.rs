@@ -1,15 +1,12 @@
-//! What a check costs this host in CPU time, beside what it cannot cost less than.
+//! Benchmarks the CPU time of an HTTP check against two minimal clients.
 //!
-//! Three ways to do the same thing to the same server on loopback, a new
-//! connection each: `bare` writes a request to a socket and reads to the end;
-//! `hyper` does it with hyper and nothing around it; `check` is the probe, with
-//! egress rules, deadline, phases and judgement. The server runs on a thread of
-//! its own and is not measured: the figures are the CPU time, kernel included,
-//! of the one thread that asks.
+//! All three clients send the same request to a loopback server over a new connection. `bare`
+//! writes to a socket and reads until EOF, and `hyper` uses hyper directly. `check` is the full
+//! probe, with egress rules, a deadline, phase timings and evaluation. The server runs on a
+//! separate thread, so only the client thread's CPU time (including kernel time) is measured.
 //!
-//! After criterion's figures come the two ratios, taken in turns so that
-//! whatever the machine does meanwhile hits all three alike. The goal is at
-//! most 2.0 for `check` over `hyper`.
+//! Two ratios are printed after criterion's results. The clients are interleaved so that background
+//! load affects them equally. The goal is for `check` to cost at most 2.0 times as much as `hyper`.
 
 mod cpu;
 
@@ -28,14 +25,14 @@ use tokio::io::{AsyncReadExt, AsyncWriteExt};
 use tokio::net::{TcpListener, TcpStream};
 use tokio::runtime::Runtime;
 
-/// Checks under way at once, as in an agent with work to do.
+/// Number of concurrent checks, chosen to resemble a busy agent.
 const IN_FLIGHT: u64 = 32;
-/// Loopback addresses asked in turn, so that no port range runs dry.
+/// Number of loopback addresses to rotate through, to avoid exhausting ephemeral ports.
 const ADDRESSES: u8 = 16;
 const ANSWER: &[u8] = b"HTTP/1.1 200 OK\r\nContent-Type: text/plain\r\n\
     Content-Length: 12\r\nConnection: close\r\n\r\nall is well\n";
 
-/// CPU time of the calling thread.
+/// A criterion measurement of the calling thread's CPU time.
 struct ThreadTime(WallTime);
 
 impl Measurement for ThreadTime {
@@ -67,7 +64,7 @@ impl Measurement for ThreadTime {
     }
 }
 
-/// Answers every connection on a thread of its own, until the process ends.
+/// Starts a server on a background thread that runs until the process exits.
 fn serve() -> SocketAddr {
     let listener = std::net::TcpListener::bind("0.0.0.0:0").expect("a free port");
     listener.set_nonblocking(true).expect("a socket option");
@@ -95,7 +92,7 @@ enum Way {
     Check,
 }
 
-/// The thread that asks, and what it needs for each way.
+/// Sends requests from the current thread with any of the three clients.
 struct Asker {
     runtime: Runtime,
     context: ProbeContext,
@@ -116,7 +113,7 @@ impl Asker {
         Self { runtime: runtime(), targets: targets.collect(), context }
     }
 
-    /// CPU time of asking `count` times.
+    /// Sends `count` requests and returns the CPU time used.
     fn ask(&self, way: Way, count: u64) -> Duration {
         let began = thread_time();
         self.runtime.block_on(join_all((0..IN_FLIGHT.min(count)).map(|lane| {
@@ -148,6 +145,7 @@ async fn bare(address: SocketAddr) {
     stream.set_nodelay(true).expect("a socket option");
     let request = b"GET /health HTTP/1.1\r\nHost: localhost\r\nConnection: close\r\n\r\n";
     stream.write_all(request).await.expect("sent");
+
     let (mut answer, mut length) = ([0; 4096], 0);
     loop {
         match stream.read(&mut answer[length..]).await.expect("an answer") {
@@ -163,6 +161,7 @@ async fn with_hyper(address: SocketAddr) {
     stream.set_nodelay(true).expect("a socket option");
     let (mut sender, connection) =
         hyper::client::conn::http1::handshake(TokioIo::new(stream)).await.expect("a connection");
+
     let request = http::Request::get("/health")
         .header("host", "localhost")
         .header("connection", "close")
@@ -190,18 +189,20 @@ fn main() {
         });
     }
     group.finish();
-    // `cargo test --benches` asks only whether everything runs.
+
+    // Skip the ratios under `cargo test --benches`, which only checks that the benchmarks run.
     if !std::env::args().any(|argument| argument == "--test") {
         report_ratios(&asker);
     }
     criterion.final_summary();
 }
 
-/// Prints the median, over rounds that take turns, of each ratio.
+/// Prints the median CPU time ratios over several interleaved rounds.
 #[expect(clippy::print_stdout, reason = "a benchmark's figures are its output")]
 fn report_ratios(asker: &Asker) {
     const ROUNDS: usize = 15;
     const CHECKS: u64 = 2_000;
+
     let mut over_hyper = Vec::new();
     let mut over_bare = Vec::new();
     for _ in 0..ROUNDS {
@@ -210,6 +211,7 @@ fn report_ratios(asker: &Asker) {
         over_hyper.push(check / hyper);
         over_bare.push(check / bare);
     }
+
     for (name, mut ratios) in [("hyper", over_hyper), ("bare", over_bare)] {
         ratios.sort_by(f64::total_cmp);
         let (low, median, high) = (ratios[0], ratios[ROUNDS / 2], ratios[ROUNDS - 1]);

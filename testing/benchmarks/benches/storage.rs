@@ -1,8 +1,11 @@
-//! What stored checks take on the disk, and how fast charts and uptime are read from a large database.
+//! Benchmarks the disk usage of stored checks, and chart and uptime queries on a large database.
 //!
-//! `cargo bench -p hyperverge-benchmarks --bench storage -- sizes` (or `charts`, `compaction`); `DATABASE_URL` names an empty
-//! PostgreSQL, otherwise a new SQLite file is used. The checks are made up: log-normal phases around
-//! the same means for a day, 20 % of the monitors with bodies of changing size.
+//! Run `cargo bench -p hyperverge-benchmarks --bench storage -- sizes` (or `charts` or
+//! `compaction`). Set `DATABASE_URL` to use an empty PostgreSQL database instead of a new SQLite
+//! file.
+//!
+//! The checks are synthetic: phase durations are log-normal around means that are fixed for each
+//! day, and 20% of the monitors have varying body sizes.
 
 #![expect(
     clippy::unwrap_used,
@@ -31,14 +34,14 @@ use std::time::{Duration, Instant};
 const MONITORS: usize = 10_000;
 const REGIONS: usize = 5;
 const DAYS: i64 = 90;
-/// Monitors with packed results of all days; the others have two.
+/// Number of monitors with compacted results for every day. The rest only have two days.
 const WITH_RESULTS: usize = 200;
-/// Series whose size is measured.
+/// Number of series used to measure disk usage.
 const SERIES: i64 = 100;
-/// Different series that are made up; the others repeat them.
+/// Number of distinct series to generate. All other series are copies of these.
 const DIFFERENT: usize = 20;
 
-/// Checks of a day, `interval` seconds apart.
+/// Generates one day of checks, `interval` seconds apart.
 fn day(random: &mut StdRng, day: i64, interval: i64) -> Vec<StoredCheck> {
     let means: [f64; 5] = [900.0, 18_000.0, 39_000.0, 60_000.0, 400.0]
         .map(|mean| mean * random.random_range(0.3..3.0));
@@ -49,6 +52,7 @@ fn day(random: &mut StdRng, day: i64, interval: i64) -> Vec<StoredCheck> {
         (0..12).map(|_| random.random_range(0.0..1.0)).sum::<f64>() - 6.0
     };
     let anchor = random.random_range(0..interval * 1_000) * 1_000;
+
     (0..86_400 / interval)
         .map(|slot| {
             let due_us = day * DAY_US.as_micros() + anchor + slot * interval * 1_000_000;
@@ -102,7 +106,7 @@ async fn open(dir: &std::path::Path, name: &str) -> Store {
     }
 }
 
-/// Bytes of the database for everything about packed days.
+/// Returns the database space used by compacted results, in bytes.
 async fn bytes(store: &Store) -> i64 {
     let sql = match store.dialect() {
         Dialect::Sqlite => {
@@ -131,6 +135,7 @@ async fn sizes(dir: &std::path::Path) {
             }
             tx.commit().await.unwrap();
         }
+
         let checks = SERIES * days * 86_400 / interval;
         let each = (bytes(&store).await - empty) as f64 / checks as f64;
         println!("| {interval} s | {each:.2} |");
@@ -147,7 +152,7 @@ impl Timed {
     }
 }
 
-/// Fills the tables with what monitors would have stored: days that are made up, copied to all series.
+/// Populates the database by generating template days and copying them to all series.
 async fn fill(
     store: &Store,
     dir: &std::path::Path,
@@ -163,6 +168,7 @@ async fn fill(
         regions::insert(&mut tx, organisation, id, &name, Timestamp::from_millis(1)).await.unwrap();
         regions.push(id);
     }
+
     for monitor in monitors {
         for region in &regions {
             series::find_or_add(&mut tx, organisation, *monitor, *region).await.unwrap();
@@ -181,6 +187,7 @@ async fn fill(
             SELECT $1, $2, l.since, l.verdict FROM listed l WHERE TRUE");
         tx.execute(sql, params![organisation, *monitor, rows]).await.unwrap();
     }
+
     for number in today - DAYS..today {
         for different in 0..DIFFERENT as i64 {
             let packed = packed(&mut random, number, 30);
@@ -188,13 +195,15 @@ async fn fill(
         }
     }
     tx.commit().await.unwrap();
+
     for number in today - DAYS..today {
         let all = if number >= today - 2 { MONITORS } else { WITH_RESULTS };
         copy(dir, number, all * REGIONS).await;
     }
 }
 
-/// Copies the days that were made up to the first series, and their summaries to all.
+/// Copies a day's template segments to the first `series_count` series, and its summaries to all
+/// series.
 async fn copy(dir: &std::path::Path, day: i64, series: usize) {
     let sql = format!(
         "INSERT INTO segments (series, day, checks, body) SELECT s.id, t.day, t.checks, t.body
@@ -208,7 +217,7 @@ async fn copy(dir: &std::path::Path, day: i64, series: usize) {
             sqlx::raw_sql(AssertSqlSafe(sql)).execute(&mut connection).await.unwrap();
         }
         Err(_) => {
-            // Only reading is measured here.
+            // Disable syncing, because only reads are measured.
             let options = SqliteConnectOptions::new()
                 .filename(dir.join("charts.db"))
                 .synchronous(SqliteSynchronous::Off);
@@ -247,6 +256,7 @@ async fn charts_of_many(dir: &std::path::Path) {
         bytes(&store).await / 1_000_000,
         began.elapsed().as_secs_f64()
     );
+
     println!("| | p50 ms | p95 ms |\n|---|---|---|");
     let until_us = TimestampMicros::UNIX_EPOCH + today * DAY_US;
     for (name, step_us, points) in [
@@ -255,7 +265,7 @@ async fn charts_of_many(dir: &std::path::Path) {
         ("90 days", DAY_US / 4, 360),
     ] {
         let mut timed = Timed(name, Vec::new());
-        // The first round only reads the file into memory.
+        // The first round only warms the cache.
         for round in 0..2 {
             for monitor in &monitors[..WITH_RESULTS] {
                 let mut tx = store.read().await.unwrap();
@@ -266,6 +276,7 @@ async fn charts_of_many(dir: &std::path::Path) {
         }
         timed.print();
     }
+
     let mut timed = Timed("uptime of 100 monitors, 90 days", Vec::new());
     for some in monitors.chunks(100) {
         let mut tx = store.read().await.unwrap();
@@ -287,7 +298,7 @@ async fn charts_of_many(dir: &std::path::Path) {
     timed.print();
 }
 
-/// CPU time of this process.
+/// Returns the CPU time used by this process.
 fn cpu() -> Duration {
     let time = rustix::time::clock_gettime(rustix::time::ClockId::ProcessCPUTime);
     Duration::new(time.tv_sec.unsigned_abs(), u32::try_from(time.tv_nsec).unwrap())
@@ -303,6 +314,7 @@ async fn compaction_speed(dir: &std::path::Path) {
         "INSERT INTO agents (organisation_id, id, public_key, region_id, state, host_name, version,
             capabilities, enrolled_at) VALUES ($1, $2, $3, $4, 'enrolled', 'bench', '1', '[]', 1)";
     tx.execute(agent, params![organisation, &agent_id, vec![0u8; 32], region]).await.unwrap();
+
     let mut random = StdRng::seed_from_u64(3);
     let mut checks = 0;
     for _ in 0..300 {
@@ -322,6 +334,7 @@ async fn compaction_speed(dir: &std::path::Path) {
     }
     tx.execute("UPDATE series SET compacted_at = 0", params![]).await.unwrap();
     tx.commit().await.unwrap();
+
     let (began, before) = (clock::monotonic(), cpu());
     let (mut longest, mut packed_checks) = (Duration::ZERO, 0);
     loop {
@@ -330,6 +343,7 @@ async fn compaction_speed(dir: &std::path::Path) {
         if due.is_empty() {
             break;
         }
+
         let mut packed = Vec::new();
         let mut checks = 0;
         for series in &due {
@@ -342,6 +356,7 @@ async fn compaction_speed(dir: &std::path::Path) {
         }
         packed_checks += checks;
         drop(tx);
+
         let mut tx = store.begin().await.unwrap();
         let turn: Instant = clock::monotonic();
         for one in packed {
@@ -350,6 +365,7 @@ async fn compaction_speed(dir: &std::path::Path) {
         tx.commit().await.unwrap();
         longest = longest.max(turn.elapsed());
     }
+
     let (spent, took) = ((cpu() - before).as_secs_f64(), began.elapsed().as_secs_f64());
     println!(
         "{packed_checks} of {checks} checks packed in {took:.1} s and {spent:.1} s of CPU: {:.0} for each second of \

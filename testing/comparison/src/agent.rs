@@ -1,5 +1,4 @@
-//! One real agent, enrolled with a stand-in of its own, and what a window of
-//! its work cost.
+//! Runs a real agent against a mock control plane and measures its resource usage.
 
 use crate::clock;
 use crate::known;
@@ -16,39 +15,40 @@ use std::path::{Path, PathBuf};
 use std::process::Stdio;
 use std::time::Duration;
 
-/// From the window's end to the agent's.
+/// Delay between the end of the measurement window and stopping the agent.
 const SETTLE: Duration = Duration::from_secs(2);
 
-/// The program, and where its files go.
+/// The agent binary and its working directory.
 #[derive(Debug)]
 pub(crate) struct Agent {
     pub(crate) program: PathBuf,
     pub(crate) dir: PathBuf,
 }
 
-/// A run: one workload, one window.
+/// The measurements from running one workload.
 #[derive(Debug)]
 pub(crate) struct Run {
-    /// Checks a second that the set asks for.
+    /// The number of checks per second that the workload schedules.
     pub(crate) offered: f64,
     pub(crate) window: Window,
-    /// Resident memory in the window, and the highest since the start, MB.
+    /// Resident memory at the end of the window, and the peak since startup, in MB.
     pub(crate) memory_mb: (f64, f64),
-    /// The window and the beginning of the first slots, wall clock.
+    /// Wall-clock time at which the measurement window started.
     pub(crate) from_ms: i64,
     pub(crate) to_ms: i64,
+    /// Wall-clock time from which slots were due.
     pub(crate) starts_ms: i64,
-    /// Everything that was reported, also outside the window.
+    /// All reported results, including those outside the window.
     pub(crate) tally: Tally,
-    /// What it pinged through.
+    /// Describes the type of socket that the agent used for pings.
     pub(crate) pings_by: &'static str,
     interval_ms: u64,
     monitor_count: usize,
 }
 
 impl Agent {
-    /// Gives `workload` to a fresh agent, and measures `seconds` of it, once
-    /// `warm` have passed since the first slot was due.
+    /// Runs `workload` on a new agent and measures it for `seconds`, starting `warm_up` after the
+    /// first slot is due.
     pub(crate) async fn run(
         &self,
         workload: Workload,
@@ -62,6 +62,7 @@ impl Agent {
         let dir = tempfile::tempdir_in(&self.dir)?;
         let config = self.configure(dir.path(), nginx)?;
         self.enroll(&config, &plane).await?;
+
         let log = std::fs::File::create(self.dir.join("agent.log"))?;
         let mut command = match known_names {
             true => with_known_names(dir.path(), &self.program)?,
@@ -69,16 +70,19 @@ impl Agent {
         };
         command.args(["run", "--config"]).arg(&config).stderr(log).stdout(Stdio::null());
         let agent = Program::start(&mut command)?;
+
         let starts_ms = plane.accepted().await.context("see agent.log")?;
         let begins_ms = starts_ms + i64::try_from(warm.as_millis())?;
         let wait = u64::try_from(begins_ms - clock::wall_ms()).unwrap_or(0);
         tokio::time::sleep(Duration::from_millis(wait)).await;
+
         let from_ms = clock::wall_ms();
         let window = measure::window(agent.pid, nginx, Duration::from_secs(seconds)).await?;
         let to_ms = clock::wall_ms();
         let memory_mb = process::memory_mb(agent.pid)?;
         let pings_by = process::pings_by(agent.pid)?;
-        // Its last slots end, and are sealed.
+
+        // Give the last checks time to finish and be sealed into a batch.
         tokio::time::sleep(SETTLE).await;
         agent.terminate().await?;
         plane.ended().await?;
@@ -118,8 +122,8 @@ impl Agent {
     }
 }
 
-/// `program` where the host's name server is the one with known delays: in a mount
-/// namespace of its own, so that nobody else is led there.
+/// Returns a command that runs `binary` with the delay server as its DNS resolver. A separate mount
+/// namespace keeps other processes unaffected.
 fn with_known_names(dir: &Path, program: &Path) -> anyhow::Result<tokio::process::Command> {
     let file = dir.join("resolv.conf");
     std::fs::write(&file, format!("nameserver {}\n", known::NAME_SERVER))?;
@@ -130,20 +134,20 @@ fn with_known_names(dir: &Path, program: &Path) -> anyhow::Result<tokio::process
 }
 
 impl Run {
-    /// Rows of slots that were due within the window.
+    /// Returns the results of the checks that were due within the window.
     pub(crate) fn rows(&self) -> Vec<CheckRow> {
         let within = self.from_ms * 1_000..self.to_ms * 1_000;
         self.tally.rows.iter().filter(|row| within.contains(&row.due_us)).copied().collect()
     }
 
-    /// Slots due within the window that were missed, by monitor.
+    /// Returns the missed slots within the window, as `(monitor, count)` pairs.
     pub(crate) fn missed(&self) -> Vec<(u32, u64)> {
         let of = |gap: &Gap| (gap.monitor, self.slots_within(gap));
         self.tally.gaps.iter().map(of).filter(|(_, slots)| *slots > 0).collect()
     }
 
-    /// How late the target saw requests come that were due within the window, by its own
-    /// log and the wall clock, of the monitors that `which` names, milliseconds.
+    /// Returns how late each request in the window arrived, in milliseconds, according to the
+    /// target's log. Only includes monitors that match `include`.
     pub(crate) async fn late_at_target_ms(
         &self,
         nginx: &Nginx,
@@ -169,10 +173,10 @@ impl Run {
         counts
     }
 
-    /// How many slots of `gap` were due within the window.
+    /// Counts the slots in `gap` that were due within the window.
     fn slots_within(&self, gap: &Gap) -> u64 {
         let slots = monitors::slots(gap.monitor, self.interval_ms, self.monitor_count);
-        // Both ends as `rows` takes them: from the first millisecond to before the last.
+        // Use the same half-open range as `rows`.
         let first = gap.first.max(slots.first_after(Timestamp::from_millis(self.from_ms - 1)));
         let last = gap.last.min(slots.first_after(Timestamp::from_millis(self.to_ms - 1)) - 1);
         u64::try_from(last - first + 1).unwrap_or(0)

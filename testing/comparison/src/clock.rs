@@ -1,20 +1,21 @@
-//! The only place where this crate reads clocks.
+//! Clock access. No other module in this crate reads the time directly.
 
 use std::time::{Duration, Instant, SystemTime, UNIX_EPOCH};
 
-/// For how long something took.
+/// Returns the current monotonic time, for measuring durations.
 #[expect(clippy::disallowed_methods, reason = "this is where the clock is read")]
 pub(crate) fn monotonic() -> Instant {
     Instant::now()
 }
 
-/// The wall clock: what targets put into their logs, and the stand-in's control-plane time.
+/// Returns the time since the Unix epoch. Target logs and the mock control plane both use this
+/// clock.
 #[expect(clippy::disallowed_methods, reason = "this is where the clock is read")]
 pub(crate) fn wall() -> Duration {
     SystemTime::now().duration_since(UNIX_EPOCH).unwrap_or_default()
 }
 
-/// [`wall`] in milliseconds.
+/// Returns the time since the Unix epoch in milliseconds.
 pub(crate) fn wall_ms() -> i64 {
     i64::try_from(wall().as_millis()).unwrap_or(i64::MAX)
 }

@@ -1,6 +1,8 @@
-//! The least a check can cost: a fresh socket, a request, and the answer read
-//! to its end, on one thread. With TLS a full, verified handshake (ring). No
-//! schedule, no judgement, no phases, nothing stored.
+//! A minimal client that gives a lower bound for the cost of a check.
+//!
+//! On a single thread, it opens a socket, sends a request and reads the whole response. With TLS,
+//! it performs a full, verified handshake using ring. It does no scheduling, evaluation, phase
+//! timing or storage.
 
 use crate::measure::{self, Window};
 use crate::monitors;
@@ -20,17 +22,17 @@ use tokio::net::TcpStream;
 use tokio::time::MissedTickBehavior;
 use tokio_rustls::TlsConnector;
 
-/// What a check does.
+/// The protocol to check with.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, clap::ValueEnum)]
 pub(crate) enum Mode {
     Http,
     Https,
-    /// Connects and closes.
+    /// Open a connection and close it immediately.
     Tcp,
 }
 
 impl Mode {
-    /// As in an argument.
+    /// Returns the command-line value for this mode.
     pub(crate) fn word(self) -> &'static str {
         match self {
             Self::Http => "http",
@@ -40,25 +42,25 @@ impl Mode {
     }
 }
 
-/// How the floor is run.
+/// Options for the baseline client.
 #[derive(Debug, clap::Args)]
 pub(crate) struct Arguments {
     mode: Mode,
-    /// Certificates to trust, PEM.
+    /// PEM file containing the certificates to trust.
     ca_file: PathBuf,
-    /// Checks a second; without it, as many as go with 32 under way.
+    /// Checks per second. By default, run 32 concurrent checks as fast as possible.
     #[arg(long)]
     rate: Option<f64>,
 }
 
-/// Checks under way at once where nothing sets the rate.
+/// Number of concurrent checks when no rate is specified.
 const CLOSED: u32 = 32;
-/// How often one of the paced loops checks.
+/// Interval between each worker's checks when a rate is specified.
 const EACH: Duration = Duration::from_millis(50);
 const REQUEST: &[u8] =
     b"GET /floor HTTP/1.1\r\nHost: localhost\r\nUser-Agent: floor\r\nConnection: close\r\n\r\n";
 
-/// Starts the floor as a process of its own, and watches it for a while.
+/// Runs the baseline client in a child process and measures it for `seconds`.
 pub(crate) async fn measure(
     nginx: &Nginx,
     mode: Mode,
@@ -77,7 +79,7 @@ pub(crate) async fn measure(
     Ok(window)
 }
 
-/// Checks until it is ended from outside.
+/// Runs checks until the process is terminated.
 pub(crate) fn run(arguments: &Arguments) -> anyhow::Result<()> {
     let tls = match arguments.mode {
         Mode::Https => Some(connector(&arguments.ca_file)?),
@@ -93,6 +95,7 @@ pub(crate) fn run(arguments: &Arguments) -> anyhow::Result<()> {
             }
             None => (CLOSED, None),
         };
+
         let mut tasks = Vec::new();
         for index in 0..loops {
             let tls = tls.clone();
@@ -113,6 +116,7 @@ pub(crate) fn run(arguments: &Arguments) -> anyhow::Result<()> {
                 anyhow::Ok(())
             }));
         }
+
         for task in tasks {
             task.await??;
         }
@@ -153,7 +157,8 @@ fn connector(ca_file: &Path) -> anyhow::Result<TlsConnector> {
     for certificate in CertificateDer::pem_file_iter(ca_file)? {
         roots.add(certificate?)?;
     }
-    // The suite that the agent offers first, and the cheaper one.
+
+    // Prefer the same cipher suite as the agent, which is also the cheapest.
     let mut provider = rustls::crypto::ring::default_provider();
     let first = CipherSuite::TLS13_AES_128_GCM_SHA256;
     provider.cipher_suites.sort_by_key(|suite| suite.suite() != first);

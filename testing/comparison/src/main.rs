@@ -1,13 +1,13 @@
-//! `hyperverge-peers`: our agent beside other probers, on one machine, in one run.
+//! `hyperverge-peers` benchmarks the HyperVerge agent against other probers on the same machine.
 //!
-//! The whole agent is measured as it is shipped: a process of its own on one
-//! core, enrolled with a stand-in control plane, checking what a signed set
-//! says, sealing, spooling and delivering. Targets, the stand-in and whoever
-//! drives a peer run on the other core. What a check costs is the process's
-//! CPU time by the kernel, over the requests that the target counted.
+//! The agent is measured as shipped: it runs as a separate process on one core, enrols with a mock
+//! control plane, checks a signed assignment set, and seals, spools and delivers its results. The
+//! targets, the mock control plane and the load generators run on another core. The cost of a check
+//! is the process's CPU time, as reported by the kernel, divided by the number of requests that the
+//! target counted.
 //!
-//! To add a case: a file under `cases/` and a line in its table there. To add
-//! a peer: a file like `blackbox.rs`.
+//! Start with `cases`, which defines the benchmarks. To add a case, create a module there and
+//! register it in `cases/mod.rs`. To add a prober, use `blackbox.rs` as a template.
 
 mod agent;
 mod blackbox;
@@ -38,19 +38,20 @@ struct Arguments {
 
 #[derive(Debug, Subcommand)]
 enum Command {
-    /// Runs cases and writes their tables; needs two cores, and root for raw sockets.
+    /// Run benchmark cases and write the result tables. Requires two cores, and root for raw
+    /// sockets.
     Campaign(cases::Arguments),
-    /// Checks without an agent around it, until it is ended.
+    /// Run a minimal baseline client until terminated.
     Floor(floor::Arguments),
-    /// Answers after known delays, until it is ended.
+    /// Run a server that responds after known delays, until terminated.
     Known(known::Arguments),
-    /// Checks with a monitoring plugin each, until it is ended.
+    /// Run a monitoring plugin in a loop until terminated.
     Plugin(plugin::Arguments),
 }
 
 fn main() -> ExitCode {
     let arguments = Arguments::parse();
-    // Fails only when somebody installed one before, which is just as good.
+    // This only fails if a provider is already installed, which is fine.
     let _installed = rustls::crypto::ring::default_provider().install_default();
     let done = match &arguments.command {
         Command::Campaign(arguments) => cases::run(arguments),
@@ -67,12 +68,12 @@ fn main() -> ExitCode {
     }
 }
 
-/// Prints a line for people; a closed standard output is no reason to fail.
+/// Prints a line, ignoring errors such as a closed standard output.
 fn say(line: &str) {
     let _closed = writeln!(std::io::stdout(), "{line}");
 }
 
-/// Where the campaign's files go, beside the program.
+/// Returns the directory that contains this binary, where working files are stored.
 fn beside() -> anyhow::Result<PathBuf> {
     let mut dir = std::env::current_exe()?;
     dir.pop();

@@ -1,54 +1,54 @@
-//! What a window of time cost a process, by the target's own count.
+//! Measures a process's CPU time against the number of requests that the target counted.
 
 use crate::nginx::Nginx;
 use crate::{clock, process};
 use anyhow::Context;
 use std::time::Duration;
 
-/// One window.
+/// The CPU time and traffic in one measurement window.
 #[derive(Debug, Clone, Copy)]
 pub(crate) struct Window {
     pub(crate) seconds: f64,
     pub(crate) cpu_s: f64,
     pub(crate) requests: u64,
     pub(crate) connections: u64,
-    /// Echo requests that this host's kernel took in.
+    /// Number of ICMP echo requests received by this host's kernel.
     pub(crate) echoes: u64,
 }
 
 impl Window {
-    /// Requests answered by the target, a second.
+    /// Returns the number of requests per second that the target served.
     pub(crate) fn rate(&self) -> f64 {
         self.requests as f64 / self.seconds
     }
 
-    /// CPU time for one request, microseconds.
+    /// Returns the CPU time per request, in microseconds.
     pub(crate) fn us_per_request(&self) -> f64 {
         self.cpu_s * 1e6 / self.requests as f64
     }
 
-    /// CPU time for one connection, microseconds.
+    /// Returns the CPU time per connection, in microseconds.
     pub(crate) fn us_per_connection(&self) -> f64 {
         self.cpu_s * 1e6 / self.connections as f64
     }
 
-    /// CPU time for one echo request, microseconds.
+    /// Returns the CPU time per echo request, in microseconds.
     pub(crate) fn us_per_echo(&self) -> f64 {
         self.cpu_s * 1e6 / self.echoes as f64
     }
 
-    /// Share of one core, percent.
+    /// Returns the CPU usage as a percentage of one core.
     pub(crate) fn core(&self) -> f64 {
         100.0 * self.cpu_s / self.seconds
     }
 }
 
-/// Watches process `pid` for `length`.
+/// Measures process `pid` for `duration`.
 pub(crate) async fn window(pid: u32, nginx: &Nginx, length: Duration) -> anyhow::Result<Window> {
     let before = (clock::monotonic(), process::cpu_s(pid)?, nginx.count().await?, echoes()?);
     tokio::time::sleep(length).await;
     let after = (clock::monotonic(), process::cpu_s(pid)?, nginx.count().await?, echoes()?);
-    // Each look at the count is a connection and a request of its own.
+    // Subtract the connection and request used to read nginx's counters.
     Ok(Window {
         seconds: (after.0 - before.0).as_secs_f64(),
         cpu_s: after.1 - before.1,
@@ -58,7 +58,7 @@ pub(crate) async fn window(pid: u32, nginx: &Nginx, length: Duration) -> anyhow:
     })
 }
 
-/// Echo requests that this host has received so far.
+/// Returns the total number of ICMP echo requests that this host has received.
 pub(crate) fn echoes() -> anyhow::Result<u64> {
     let snmp = std::fs::read_to_string("/proc/net/snmp")?;
     let mut lines = snmp.lines().filter(|line| line.starts_with("Icmp:"));

@@ -1,7 +1,7 @@
-//! Generated monitors: what an agent is told to check, and a set signed for it.
+//! Generates monitors and signed assignment sets for the agent under test.
 //!
-//! Anchors are the control plane's own (`Slots::spread` and `on_tick`), so
-//! arrivals are as uneven as they are in a real region.
+//! Slots are anchored with the production logic (`Slots::spread` and `on_tick`), so arrivals are as
+//! uneven as in a real region.
 
 use crate::clock;
 use bytes::Bytes;
@@ -21,34 +21,34 @@ use serde_json::Value;
 use sha2::{Digest, Sha256};
 use uuid::Uuid;
 
-/// Monitors of one kind of work.
+/// A set of monitors that share a check interval.
 #[derive(Debug, Clone)]
 pub(crate) struct Workload {
-    /// One specification for each monitor; name and interval are filled in here.
+    /// The monitors' specifications. Names and intervals are added when the assignments are built.
     pub(crate) specs: Vec<Value>,
     pub(crate) interval_ms: u64,
-    /// The host's name server is the one of `known`.
+    /// Whether the agent resolves names through the delay server.
     pub(crate) known_names: bool,
 }
 
 impl Workload {
-    /// `count` monitors, each `spec(index)`, every `interval_ms`.
+    /// Creates `count` monitors by calling `spec` with each index.
     pub(crate) fn new(count: u32, interval_ms: u64, spec: impl Fn(u32) -> Value) -> Self {
         Self { specs: (0..count).map(spec).collect(), interval_ms, known_names: false }
     }
 
-    /// With names that the target with known delays tells.
+    /// Makes the agent resolve names through the delay server.
     pub(crate) fn with_known_names(self) -> Self {
         Self { known_names: true, ..self }
     }
 
-    /// Checks a second.
+    /// Returns the number of checks per second.
     pub(crate) fn rate(&self) -> f64 {
         self.specs.len() as f64 * 1_000.0 / self.interval_ms as f64
     }
 
-    /// The frames of a set with these monitors for the agent that holds `agent`'s
-    /// key; no slot is due before `starts_ms`.
+    /// Encodes the monitors as a signed assignment set for `agent`. No slot is due before
+    /// `start_ms`.
     pub(crate) fn frames(
         &self,
         key: &SigningKey,
@@ -67,6 +67,7 @@ impl Workload {
             assignment_keys: Vec::new(),
         };
         let sealed = envelope::seal(Purpose::AssignmentSet, set.encode_to_vec().into(), key);
+
         let mut bodies =
             vec![control_frame::Body::SetManifest(SetManifest { envelope: Some(sealed) })];
         for (index, payload) in (0u32..).zip(payloads) {
@@ -77,7 +78,7 @@ impl Workload {
         Ok(encoded.collect::<Result<_, _>>()?)
     }
 
-    /// Encoded parts, each as large as a part may be.
+    /// Encodes the assignments, splitting them into parts of the maximum size.
     fn parts(&self, starts_ms: i64) -> Vec<Bytes> {
         let mut parts = Vec::new();
         let mut part = AssignmentPart::default();
@@ -115,7 +116,7 @@ impl Workload {
     }
 }
 
-/// When the slots of monitor `index` among `count` are due.
+/// Returns the schedule of monitor `index` in a workload of `count` monitors.
 pub(crate) fn slots(index: u32, interval_ms: u64, count: usize) -> Slots {
     Slots::spread(
         MonitorId::from_uuid(id(index)),
@@ -126,7 +127,8 @@ pub(crate) fn slots(index: u32, interval_ms: u64, count: usize) -> Slots {
     .on_tick(count)
 }
 
-/// How late something came at `at_ms`, as the nearest of `slots` is due by the wall clock.
+/// Returns the offset of the wall-clock time `at_ms` from the nearest slot. Positive values are
+/// late.
 pub(crate) fn late_ms(slots: Slots, at_ms: f64) -> f64 {
     let interval = slots.interval_ms.as_millis() as f64;
     let since = (at_ms - slots.anchor_ms.as_millis() as f64).rem_euclid(interval);
@@ -137,13 +139,13 @@ fn id(index: u32) -> Uuid {
     Uuid::from_u128(u128::from(index))
 }
 
-/// The name of monitor `index`.
+/// Returns the name of monitor `index`.
 pub(crate) fn name(index: u32) -> String {
     format!("m{index}")
 }
 
-/// The loopback address that monitor `index` asks, one of sixteen, so that no
-/// range of local ports runs dry.
+/// Returns the loopback address for monitor `index`. Monitors are spread over 16 addresses to avoid
+/// exhausting ephemeral ports.
 pub(crate) fn address(index: u32) -> std::net::Ipv4Addr {
     std::net::Ipv4Addr::new(127, 0, 0, 2 + (index % 16) as u8)
 }

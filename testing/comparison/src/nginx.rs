@@ -1,7 +1,8 @@
-//! The target: Debian's nginx as one process (so that it ends with us), that counts and logs what reaches it.
+//! Runs Debian's nginx as a target that counts and logs requests. It runs as a single process, so
+//! that it exits with the benchmark.
 //!
-//! TLS 1.3 with an ECDSA certificate, neither tickets nor a cache of sessions:
-//! every handshake is a full one.
+//! TLS uses version 1.3 with an ECDSA certificate. Session tickets and caching are disabled to
+//! force full handshakes.
 
 use crate::process::{Program, TARGET_CORE, on};
 use anyhow::Context;
@@ -15,51 +16,53 @@ use std::time::Duration;
 use tokio::io::{AsyncReadExt, AsyncWriteExt};
 use tokio::net::TcpStream;
 
-/// Plain HTTP, on each of `monitors::address`.
+/// The plain HTTP port, which is open on every `monitors::address`.
 pub(crate) const HTTP: u16 = 8_081;
-/// The same over TLS.
+/// The HTTPS port, which is open on every `monitors::address`.
 pub(crate) const HTTPS: u16 = 8_443;
 const STATUS: &str = "127.0.0.1:8089";
 
-/// A running nginx.
+/// A running nginx process.
 #[derive(Debug)]
 pub(crate) struct Nginx {
     program: Program,
     dir: PathBuf,
 }
 
-/// What nginx has counted since it started.
+/// Connection and request totals since nginx started.
 #[derive(Debug, Clone, Copy)]
 pub(crate) struct Count {
     pub(crate) accepted: u64,
     pub(crate) requests: u64,
 }
 
-/// One line of the access log.
+/// An entry in the access log.
 #[derive(Debug)]
 pub(crate) struct Arrival {
-    /// When the request was answered, wall clock.
+    /// Wall-clock time at which nginx responded.
     pub(crate) at_ms: f64,
     pub(crate) uri: String,
 }
 
 impl Arrival {
-    /// Which monitor asked.
+    /// Returns the index of the monitor that sent the request.
     pub(crate) fn monitor(&self) -> Option<u32> {
         self.uri.strip_prefix("/m")?.parse().ok()
     }
 }
 
 impl Nginx {
-    /// Starts it with its files in `dir`, and waits until it answers.
+    /// Starts nginx with its files in `dir`, and waits until it responds.
     pub(crate) async fn start(dir: &Path) -> anyhow::Result<Self> {
         std::fs::create_dir_all(dir)?;
         certificates(dir)?;
         std::fs::write(dir.join("nginx.conf"), configuration(dir))?;
+
         let mut command = on(TARGET_CORE, "nginx");
         command.arg("-c").arg(dir.join("nginx.conf")).arg("-p").arg(dir);
         let program = Program::start(command.stderr(Stdio::inherit()))?;
         let nginx = Self { program, dir: dir.to_owned() };
+
         for _ in 0..100 {
             if nginx.count().await.is_ok() {
                 return nginx.alone().await;
@@ -69,7 +72,7 @@ impl Nginx {
         anyhow::bail!("nginx does not answer on {STATUS}")
     }
 
-    /// Makes sure that nobody else asks: every request counts as a check.
+    /// Fails if any other client is sending requests, because they would be counted as checks.
     async fn alone(self) -> anyhow::Result<Self> {
         let before = self.count().await?.requests;
         tokio::time::sleep(Duration::from_secs(1)).await;
@@ -78,12 +81,12 @@ impl Nginx {
         Ok(self)
     }
 
-    /// The authority that signed its certificate, PEM.
+    /// Returns the path to the CA certificate, in PEM format.
     pub(crate) fn ca_file(&self) -> PathBuf {
         self.dir.join("ca.pem")
     }
 
-    /// Its certificate and the key to it, PEM.
+    /// Returns the paths to the server certificate and private key, in PEM format.
     pub(crate) fn identity(&self) -> (PathBuf, PathBuf) {
         (self.dir.join("cert.pem"), self.dir.join("key.pem"))
     }
@@ -93,6 +96,7 @@ impl Nginx {
         stream.write_all(b"GET / HTTP/1.0\r\n\r\n").await?;
         let mut text = String::new();
         stream.read_to_string(&mut text).await?;
+
         let line = text.lines().skip_while(|line| !line.starts_with("server accepts")).nth(1);
         let mut numbers = line.unwrap_or_default().split_whitespace().map(str::parse::<u64>);
         let mut next = || numbers.next().and_then(Result::ok).context("a strange status page");
@@ -100,9 +104,9 @@ impl Nginx {
         Ok(Count { accepted, requests: next()? })
     }
 
-    /// The access log between two moments of the wall clock.
+    /// Returns the access log entries between two wall-clock times.
     pub(crate) async fn arrivals(&self, from_ms: i64, to_ms: i64) -> anyhow::Result<Vec<Arrival>> {
-        // nginx keeps lines for up to a second.
+        // Wait for nginx to flush its log, which it buffers for up to a second.
         tokio::time::sleep(Duration::from_millis(1_300)).await;
         let log = std::fs::read_to_string(self.dir.join("access.log"))?;
         let line = |line: &str| {
@@ -119,17 +123,19 @@ impl Nginx {
     }
 }
 
-/// An authority and a certificate for every address of the target.
+/// Writes a CA certificate, and a server certificate that is valid for all target addresses.
 fn certificates(dir: &Path) -> anyhow::Result<()> {
     let ca_key = KeyPair::generate_for(&PKCS_ECDSA_P256_SHA256)?;
     let mut ca = CertificateParams::default();
     ca.is_ca = IsCa::Ca(BasicConstraints::Unconstrained);
     let ca_certificate = ca.self_signed(&ca_key)?;
+
     let key = KeyPair::generate_for(&PKCS_ECDSA_P256_SHA256)?;
     let mut leaf = CertificateParams::new(vec!["localhost".to_owned()])?;
     let addresses = (1..=17).map(|last| IpAddr::from(Ipv4Addr::new(127, 0, 0, last)));
     leaf.subject_alt_names.extend(addresses.map(SanType::IpAddress));
     let certificate = leaf.signed_by(&key, &Issuer::from_params(&ca, &ca_key))?;
+
     std::fs::write(dir.join("ca.pem"), ca_certificate.pem())?;
     std::fs::write(dir.join("cert.pem"), certificate.pem())?;
     std::fs::write(dir.join("key.pem"), key.serialize_pem())?;

@@ -1,8 +1,8 @@
-//! A stand-in control plane: enrols one agent, gives it one set, stores what
-//! it reports in memory and acknowledges it.
+//! A mock control plane that enrols one agent, sends it one assignment set and acknowledges its
+//! results.
 //!
-//! It verifies and decodes every batch, as a control plane does, and writes
-//! nothing to a disk: what is measured here is the agent.
+//! Batches are verified and decoded as in production, but are only kept in memory, because only the
+//! agent is being measured.
 
 use crate::clock;
 use crate::monitors::Workload;
@@ -24,15 +24,15 @@ use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
 use std::time::Duration;
 use tokio::sync::Notify;
 
-/// Where the agent is.
+/// The region that the agent is enrolled in.
 pub(crate) const REGION: &str = "bench";
-/// From a session's beginning to the first slot that is due.
+/// Delay between the start of a session and the first slot.
 const SETTLE: Duration = Duration::from_millis(1_500);
 const PATIENCE: Duration = Duration::from_secs(60);
 
 #[derive(Debug, Default)]
 struct State {
-    /// When the first slot is due, wall clock; once the set was accepted.
+    /// Wall-clock time at which the first slot is due. Set once the agent accepts its assignments.
     accepted_ms: Option<i64>,
     offered_ms: i64,
     next: BTreeMap<i32, u64>,
@@ -42,7 +42,7 @@ struct State {
     wrong: Option<String>,
 }
 
-/// A stand-in for one agent and one workload.
+/// A mock control plane that serves one workload to one agent.
 #[derive(Debug, Clone)]
 pub(crate) struct Plane {
     address: SocketAddr,
@@ -55,7 +55,7 @@ pub(crate) struct Plane {
 }
 
 impl Plane {
-    /// Begins to listen on a port of its own.
+    /// Starts listening on a free port.
     pub(crate) fn start(workload: Workload) -> anyhow::Result<Self> {
         let link_key = SigningKey::from_bytes(&[11; 32]);
         let any = SocketAddr::from(([127, 0, 0, 1], 0));
@@ -69,6 +69,7 @@ impl Plane {
             state: Arc::default(),
             changed: Arc::default(),
         };
+
         let serving = plane.clone();
         tokio::spawn(async move {
             while let Some(incoming) = serving.endpoint.accept().await {
@@ -90,7 +91,7 @@ impl Plane {
         Ok(plane)
     }
 
-    /// What the agent's operator would be given.
+    /// Returns an enrolment token for the agent.
     pub(crate) fn token(&self) -> String {
         EnrollmentToken::new(
             vec![self.address.to_string()],
@@ -102,19 +103,19 @@ impl Plane {
         .to_text()
     }
 
-    /// Waits until the agent has taken its set; the wall clock's time (ms)
-    /// from which on slots are due.
+    /// Waits until the agent accepts its assignments. Returns the wall-clock time, in milliseconds,
+    /// from which slots are due.
     pub(crate) async fn accepted(&self) -> anyhow::Result<i64> {
         self.until("the set is accepted", |state| state.accepted_ms).await
     }
 
-    /// Waits until the agent's session has ended. An agent that stops waits for
-    /// its acknowledgements before.
+    /// Waits until the agent's session ends. The agent waits for outstanding acknowledgements
+    /// before it disconnects.
     pub(crate) async fn ended(&self) -> anyhow::Result<()> {
         self.until("the session ends", |state| state.ended.then_some(())).await
     }
 
-    /// Ends the stand-in; everything that was reported.
+    /// Shuts down the server and returns all reported results.
     pub(crate) fn close(self) -> Tally {
         self.endpoint.close(quinn::VarInt::from_u32(0), b"");
         std::mem::take(&mut self.state().tally)
@@ -148,7 +149,8 @@ impl Plane {
         let (mut send, mut recv) = connection.accept_bi().await?;
         while let Some(frame) = read(&mut recv).await? {
             for bytes in self.answer(frame, &peer)? {
-                // An agent that goes does not wait for the last answers.
+                // Ignore write errors, because an agent that is shutting down doesn't wait for the
+                // last responses.
                 let _gone = send.write_all(&bytes).await;
             }
             self.changed.notify_waiters();
@@ -204,8 +206,9 @@ impl Plane {
             capabilities: Vec::new(),
         };
         let mut frames = vec![encode(control_frame::Body::Welcome(welcome))?];
+
         let settle = i64::try_from(SETTLE.as_millis()).unwrap_or(0);
-        // A large set takes the agent a moment to read and store.
+        // Allow extra time for the agent to read and store a large assignment set.
         let reading = i64::try_from(self.workload.specs.len() / 10).unwrap_or(0);
         state.offered_ms = clock::wall_ms() + settle + reading;
         state.greeted = true;
@@ -216,6 +219,7 @@ impl Plane {
     fn store(&self, envelope: &Envelope, peer: &VerifyingKey) -> anyhow::Result<Vec<Bytes>> {
         let payload = envelope::open(Purpose::ResultBatch, envelope, peer)?;
         let batch = ResultBatch::decode(payload.clone())?;
+
         let mut state = self.state();
         let next = state.next.entry(batch.lane).or_insert(1);
         let new = *next == batch.number;
@@ -223,6 +227,7 @@ impl Plane {
             *next += 1;
             state.tally.take(&batch);
         }
+
         let rows = u32::try_from(batch.rows.len())?;
         Ok(vec![encode(control_frame::Body::Acknowledged(BatchAcknowledged {
             lane: batch.lane,
@@ -238,7 +243,7 @@ fn encode(body: control_frame::Body) -> anyhow::Result<Bytes> {
     Ok(frame::encode(&ControlFrame { body: Some(body) })?)
 }
 
-/// The next frame; `None` when the agent ended the stream or went away.
+/// Reads the next frame, or returns `None` if the agent closed the stream or disconnected.
 async fn read(recv: &mut RecvStream) -> anyhow::Result<Option<AgentFrame>> {
     let mut prefix = [0; frame::PREFIX_BYTES];
     if recv.read_exact(&mut prefix).await.is_err() {

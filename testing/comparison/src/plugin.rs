@@ -1,7 +1,7 @@
-//! Monitoring plugins, as Nagios and its kin run them: a process for every check.
+//! Runs monitoring plugins as Nagios does, with one process per check.
 //!
-//! One after the other, without whatever schedules them; both the plugin and who
-//! starts it are counted.
+//! Checks run sequentially, without a scheduler. The measured CPU time includes both the plugins
+//! and their parent process.
 
 use crate::measure::{self, Window};
 use crate::nginx::{self, Nginx};
@@ -12,7 +12,7 @@ use std::path::Path;
 use std::process::{Command, Stdio};
 use std::time::Duration;
 
-/// Where Debian's monitoring-plugins-basic puts them.
+/// The directory in which Debian's `monitoring-plugins-basic` installs plugins.
 const DIR: &str = "/usr/lib/nagios/plugins";
 
 #[derive(Debug, clap::Args)]
@@ -20,7 +20,7 @@ pub(crate) struct Arguments {
     mode: floor::Mode,
 }
 
-/// Which plugin does what `mode` says.
+/// Returns the plugin command for `mode`.
 pub(crate) fn name(mode: floor::Mode) -> &'static str {
     match mode {
         floor::Mode::Http => "check_http",
@@ -29,7 +29,7 @@ pub(crate) fn name(mode: floor::Mode) -> &'static str {
     }
 }
 
-/// Runs plugins in a process of its own, and watches it for a while.
+/// Runs plugins from a child process and measures it for `seconds`.
 pub(crate) async fn measure(
     nginx: &Nginx,
     mode: floor::Mode,
@@ -43,7 +43,7 @@ pub(crate) async fn measure(
     Ok(window)
 }
 
-/// Checks until it is ended from outside.
+/// Runs checks until the process is terminated.
 pub(crate) fn run(arguments: &Arguments) -> anyhow::Result<()> {
     let mut name = name(arguments.mode).split(' ');
     let program = Path::new(DIR).join(name.next().unwrap_or_default());
@@ -52,6 +52,7 @@ pub(crate) fn run(arguments: &Arguments) -> anyhow::Result<()> {
         floor::Mode::Http | floor::Mode::Tcp => nginx::HTTP,
     };
     let more: Vec<&str> = name.collect();
+
     for turn in 0..u32::MAX {
         let address = monitors::address(turn).to_string();
         let mut command = Command::new(&program);
@@ -60,6 +61,7 @@ pub(crate) fn run(arguments: &Arguments) -> anyhow::Result<()> {
         if arguments.mode != floor::Mode::Tcp {
             command.arg("-u").arg(format!("/c{turn}"));
         }
+
         let status = command.stdout(Stdio::null()).stdin(Stdio::null()).status();
         let status = status.with_context(|| format!("cannot start {}", program.display()))?;
         anyhow::ensure!(status.success(), "{} says that the target is down", program.display());

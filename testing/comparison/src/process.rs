@@ -1,4 +1,4 @@
-//! Other programs: starting them on a core, ending them, and what they cost.
+//! Starts child processes on a specific core, stops them and reads their resource usage.
 
 use anyhow::Context;
 use std::collections::BTreeSet;
@@ -7,19 +7,19 @@ use std::process::Stdio;
 use std::time::Duration;
 use tokio::process::{Child, Command};
 
-/// The core of whatever is measured; everything else runs on the other one.
+/// The CPU core reserved for the process being measured.
 pub(crate) const PROBER_CORE: &str = "0";
-/// See [`PROBER_CORE`].
+/// The CPU core for targets and all other processes.
 pub(crate) const TARGET_CORE: &str = "1";
 
-/// A program that ends with us.
+/// A child process that is killed on drop.
 #[derive(Debug)]
 pub(crate) struct Program {
     child: Child,
     pub(crate) pid: u32,
 }
 
-/// `program` on `core`, not yet started.
+/// Returns a command that runs `program` pinned to `core`.
 pub(crate) fn on(core: &str, program: impl AsRef<OsStr>) -> Command {
     let mut command = Command::new("taskset");
     command.args(["-c", core]).arg(program).stdin(Stdio::null()).kill_on_drop(true);
@@ -33,7 +33,7 @@ impl Program {
         Ok(Self { child, pid })
     }
 
-    /// Asks it to end, and waits.
+    /// Sends `SIGTERM` and waits for the process to exit.
     pub(crate) async fn terminate(mut self) -> anyhow::Result<()> {
         if let Some(pid) = rustix::process::Pid::from_raw(i32::try_from(self.pid)?) {
             rustix::process::kill_process(pid, rustix::process::Signal::TERM)?;
@@ -43,15 +43,15 @@ impl Program {
         Ok(())
     }
 
-    /// Waits until it ends by itself; what it wrote to standard output.
+    /// Waits for the process to exit and returns its standard output.
     pub(crate) async fn output(self) -> anyhow::Result<String> {
         let output = self.child.wait_with_output().await?;
         Ok(String::from_utf8_lossy(&output.stdout).into_owned())
     }
 }
 
-/// CPU time that `pid` has used with all its threads and the children it has waited
-/// for, kernel included, seconds.
+/// Returns the user and kernel CPU time of `pid` in seconds, including all threads and reaped
+/// children.
 pub(crate) fn cpu_s(pid: u32) -> anyhow::Result<f64> {
     let stat = std::fs::read_to_string(format!("/proc/{pid}/stat"))
         .with_context(|| format!("process {pid} is gone"))?;
@@ -62,7 +62,7 @@ pub(crate) fn cpu_s(pid: u32) -> anyhow::Result<f64> {
     Ok(ticks / rustix::param::clock_ticks_per_second() as f64)
 }
 
-/// Resident memory of `pid`, MB: now, and at its highest.
+/// Returns the current and peak resident memory of `pid`, in MB.
 pub(crate) fn memory_mb(pid: u32) -> anyhow::Result<(f64, f64)> {
     let status = std::fs::read_to_string(format!("/proc/{pid}/status"))?;
     let of = |key: &str| {
@@ -73,16 +73,17 @@ pub(crate) fn memory_mb(pid: u32) -> anyhow::Result<(f64, f64)> {
     of("VmRSS:").zip(of("VmHWM:")).context("a strange /proc/PID/status")
 }
 
-/// What `pid` pings through, of the sockets that the kernel lists as its own.
+/// Describes which kinds of ICMP socket `pid` has open.
 pub(crate) fn pings_by(pid: u32) -> anyhow::Result<&'static str> {
     let mut own = BTreeSet::new();
     for entry in std::fs::read_dir(format!("/proc/{pid}/fd"))? {
-        // One that was closed meanwhile is no loss.
+        // Skip descriptors that were closed since the directory was listed.
         let Ok(link) = std::fs::read_link(entry?.path()) else { continue };
         let link = link.to_string_lossy();
         let inode = link.strip_prefix("socket:[").and_then(|rest| rest.strip_suffix(']'));
         own.extend(inode.map(str::to_owned));
     }
+
     let holds = |list: &str| -> anyhow::Result<bool> {
         let text = std::fs::read_to_string(format!("/proc/net/{list}"))?;
         let inode = |line: &str| line.split_whitespace().nth(9).map(str::to_owned);

@@ -1,8 +1,8 @@
-//! Markdown tables, and the goals that their figures are held to.
+//! Markdown result tables and performance goals.
 
 use std::fmt::Write;
 
-/// What issue or design wants of a figure, and whether it came out so.
+/// A performance goal and whether it was met.
 #[derive(Debug)]
 pub(crate) struct Goal {
     of: String,
@@ -11,7 +11,7 @@ pub(crate) struct Goal {
     pub(crate) met: bool,
 }
 
-/// All goals in one table.
+/// Renders the goals as a Markdown table.
 pub(crate) fn goals(goals: &[Goal]) -> String {
     let mut table = Table::new("goals", &["", "goal", "reached", "met"]);
     for goal in goals {
@@ -21,7 +21,7 @@ pub(crate) fn goals(goals: &[Goal]) -> String {
     table.text()
 }
 
-/// One table under its title.
+/// A result table with a title, notes and goals.
 #[derive(Debug, Default)]
 pub(crate) struct Table {
     title: String,
@@ -44,7 +44,7 @@ impl Table {
         self.notes.push(note.into());
     }
 
-    /// Holds a figure of the table to a goal.
+    /// Records a goal and whether the measurement met it.
     pub(crate) fn goal(&mut self, of: impl Into<String>, wanted: &str, reached: String, met: bool) {
         self.goals.push(Goal { of: of.into(), wanted: wanted.to_owned(), reached, met });
     }
@@ -62,12 +62,12 @@ impl Table {
     }
 }
 
-/// A figure with `digits` after the point.
+/// Formats `value` with `digits` decimal places.
 pub(crate) fn figure(value: f64, digits: usize) -> String {
     format!("{value:.digits$}")
 }
 
-/// The middle of several rounds, with the lowest and the highest.
+/// Formats the median of `values`, followed by their minimum and maximum.
 pub(crate) fn spread(values: &[f64], digits: usize) -> String {
     let mut sorted = values.to_vec();
     sorted.sort_by(f64::total_cmp);
@@ -83,7 +83,7 @@ pub(crate) fn spread(values: &[f64], digits: usize) -> String {
     }
 }
 
-/// The middle one.
+/// Returns the median of `values`.
 pub(crate) fn median(values: &[f64]) -> f64 {
     crate::tally::quantile(values.iter().copied(), 0.5)
 }

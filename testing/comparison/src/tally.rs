@@ -1,9 +1,9 @@
-//! What an agent reported, small enough to keep a row for every check of a run.
+//! Stores an agent's results compactly enough to keep every check of a run in memory.
 
 use hyperverge_protocol::wire::{MissedReason, Outcome, ResultBatch, ResultRow};
 use std::collections::BTreeMap;
 
-/// One row, without what no figure needs.
+/// The fields of a check result that the benchmarks use.
 #[derive(Debug, Clone, Copy)]
 pub(crate) struct CheckRow {
     pub(crate) monitor: u32,
@@ -46,7 +46,7 @@ impl CheckRow {
     }
 }
 
-/// Slots without a row.
+/// An inclusive range of slots that the agent missed.
 #[derive(Debug, Clone, Copy)]
 pub(crate) struct Gap {
     pub(crate) monitor: u32,
@@ -55,12 +55,12 @@ pub(crate) struct Gap {
     pub(crate) reason: MissedReason,
 }
 
-/// Everything one agent reported.
+/// All results reported by one agent.
 #[derive(Debug, Clone, Default)]
 pub(crate) struct Tally {
     pub(crate) rows: Vec<CheckRow>,
     pub(crate) gaps: Vec<Gap>,
-    /// The first sentence of each reason that is not a success.
+    /// The first error message reported for each failure reason.
     pub(crate) sentences: BTreeMap<String, String>,
     pub(crate) batches: u64,
 }
@@ -82,7 +82,7 @@ impl Tally {
         }));
     }
 
-    /// Rows by outcome.
+    /// Counts the rows with each outcome.
     pub(crate) fn outcomes(rows: &[CheckRow]) -> BTreeMap<&'static str, usize> {
         let mut counts = BTreeMap::new();
         for row in rows {
@@ -100,12 +100,12 @@ impl Tally {
     }
 }
 
-/// Monitors are numbered: `monitors::Workload` makes the id from the number.
+/// Extracts the index that `monitors::Workload` encodes in a monitor ID.
 fn monitor(id: &[u8]) -> u32 {
     id.last_chunk::<4>().map_or(u32::MAX, |last| u32::from_be_bytes(*last))
 }
 
-/// The `share` (0 to 1) quantile of `values`; NaN of none.
+/// Returns the quantile of `values` at `fraction` (0 to 1), or NaN if there are no values.
 pub(crate) fn quantile(values: impl IntoIterator<Item = f64>, share: f64) -> f64 {
     let mut values: Vec<f64> = values.into_iter().collect();
     values.sort_by(f64::total_cmp);

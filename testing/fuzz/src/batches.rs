@@ -1,4 +1,4 @@
-//! The batches of results that an agent sends.
+//! Fuzzes the decoding and validation of result batches from agents.
 
 use crate::Target;
 use hyperverge_control_core::assignment::Slots;
@@ -21,7 +21,7 @@ pub(crate) fn target() -> Target {
         failures: 2,
         asked_at: Timestamp::UNIX_EPOCH,
     };
-    // Rows are dated, or count from a boot of their host.
+    // Cover both rows with absolute timestamps and rows timed relative to the host's boot.
     let validators = [None, Some(BootId::from_uuid(ID.as_uuid()))].map(|boot| {
         RowValidator::new(
             [assigned],
@@ -30,6 +30,7 @@ pub(crate) fn target() -> Target {
             NOW_MS,
         )
     });
+
     let run = move |input: &[u8]| {
         let Ok(ResultBatch { rows, missed, .. }) = ResultBatch::decode(input) else { return false };
         let mut accepted = 0;

@@ -1,4 +1,4 @@
-//! The certificate of a TLS server.
+//! Fuzzes the parsing of TLS server certificates.
 
 use crate::Target;
 use crate::server::{accept, listen};
@@ -16,6 +16,7 @@ pub(crate) fn target() -> Target {
     let monitors = [json!({ "ca": made.cert.pem() }), json!({ "verify": false }), json!({})]
         .map(|tls| json!({ "kind": "tls", "target": "SERVER", "tls": tls }));
     let (checks, listener) = listen(&monitors);
+
     let run = move |input: &[u8]| {
         let Some((choice, certificate)) = input.split_first() else { return false };
         let chain = CertifiedKey::new(vec![certificate.to_vec().into()], Arc::clone(&key));
@@ -27,6 +28,7 @@ pub(crate) fn target() -> Target {
         let acceptor = TlsAcceptor::from(Arc::new(config));
         checks.run(*choice, async { drop(acceptor.accept(accept(&listener).await).await) })
     };
+
     let seeds = (0..3).map(|choice| [&[choice], &made.cert.der()[..]].concat()).collect();
     Target { name: "certificate", seeds, run: Box::new(run) }
 }

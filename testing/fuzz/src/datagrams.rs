@@ -1,4 +1,4 @@
-//! DNS, NTP and ICMP.
+//! Fuzzes the DNS, NTP and ICMP response parsers.
 
 use crate::Target;
 use crate::server::{Checks, over_tcp, runtime, seed};
@@ -10,7 +10,7 @@ pub(crate) fn targets() -> Vec<Target> {
     vec![dns(), ntp(), icmp()]
 }
 
-/// Over TCP, where a wrong answer ends the check.
+/// Fuzzes DNS over TCP, because an invalid response then ends the check immediately.
 fn dns() -> Target {
     let records: [(&str, u16, &[u8]); 9] = [
         ("A", 1, &[192, 0, 2, 1]),
@@ -35,6 +35,7 @@ fn dns() -> Target {
                 .concat()],
         )
     });
+
     let with_id = |request: &[u8], turn: &[u8]| {
         [
             &(turn.len() as u16).wrapping_add(2).to_be_bytes(),
@@ -55,13 +56,14 @@ fn ntp() -> Target {
         checks.run(0, async {
             let (mut request, mut answer) = ([0; 48], input.to_vec());
             let (_, from) = socket.recv_from(&mut request).await.expect("a request");
-            // An answer repeats the time of its request.
+            // A valid response must echo the request's transmit timestamp.
             if let Some(origin) = answer.get_mut(24..32) {
                 origin.copy_from_slice(&request[40..]);
             }
             drop(socket.send_to(&answer, from).await);
         })
     };
+
     let seed = [&b"\x24\x02\0\0\0\0\0\0\0\0\0\0GPS\0"[..], &[0xe9; 32]].concat();
     Target { name: "ntp", seeds: vec![seed], run: Box::new(run) }
 }
@@ -77,6 +79,7 @@ fn icmp() -> Target {
         });
         !texts.collect::<Vec<_>>().is_empty()
     };
+
     let v4 =
         [&[3, 1, 0, 0, 0, 0, 0, 0, 0x45][..], &[0; 8], &[1], &[0; 10], &[8], &[0; 23]].concat();
     let v6 =

@@ -1,4 +1,4 @@
-//! Databases, mail servers, SSH, and the beginnings of TLS in other protocols.
+//! Fuzzes the database, email, SSH and STARTTLS protocol clients.
 
 use crate::Target;
 use crate::server::{as_it_is, over_tcp, seed};
@@ -12,7 +12,7 @@ pub(crate) fn targets() -> Vec<Target> {
     vec![mysql(), postgres(), lines(), starttls(), ssh()]
 }
 
-/// With a login, and without.
+/// Returns two monitors of the given kind: one with credentials and one without.
 fn logins(kind: &str) -> [Value; 2] {
     let login = json!({ "username": "monitor", "password": "made up" });
     [
@@ -54,7 +54,7 @@ fn postgres() -> Target {
         seed(0, &[sasl, challenge, b"R\0\0\0\x0e\0\0\0\x0cv=YWJj"]),
         seed(1, &[b"E\0\0\0\x10C28P01\0Mno\0\0"]),
     ];
-    // The challenge repeats the nonce at the end of the request.
+    // A valid SCRAM challenge must echo the nonce at the end of the client's request.
     let with_nonce =
         |request: &[u8], turn: &[u8]| match (request.last_chunk::<24>(), turn.get(9..35)) {
             (Some(nonce), Some([b'r', b'=', ..])) => [&turn[..11], nonce, &turn[35..]].concat(),
@@ -110,6 +110,7 @@ fn ssh() -> Target {
             ],
         )
     };
+
     let mut seeds = vec![exchange("curve25519-sha256", "ssh-rsa", "rsa-sha2-256", 32)];
     for key in ["ssh-ed25519", "ecdsa-sha2-nistp256", "ecdsa-sha2-nistp521"] {
         seeds.push(exchange("curve25519-sha256", key, key, 32));

@@ -1,4 +1,5 @@
-//! Texts with named secrets and placeholders, and answers whose secrets are hidden.
+//! Fuzzes the expansion of named secrets and placeholders, and the redaction of secrets in
+//! responses.
 
 use crate::Target;
 use hyperverge_control_core::secrets::named::{
@@ -26,7 +27,7 @@ pub(crate) fn targets() -> Vec<Target> {
     ]
 }
 
-/// Uses the text in every step of a flow, with a secret of the largest size.
+/// Uses the input as the body of every step in a flow, and expands it with a maximum-size secret.
 fn expand(input: &[u8]) -> bool {
     let text = String::from_utf8_lossy(input);
     let step = |n| json!({ "name": format!("s{n}"), "method": "POST", "path": "/", "body": text });
@@ -35,6 +36,7 @@ fn expand(input: &[u8]) -> bool {
     let Ok(spec) = serde_json::from_value::<MonitorSpec>(flow) else { return false };
     let (name, hosts) = ("K".to_owned(), vec!["a.example".to_owned()]);
     let secrets = [("k".to_owned(), NamedSecret { name, hosts, value: "\"".repeat(VALUE_BYTES) })];
+
     filled(&text, |name| time(name, 0).unwrap_or_default());
     check_monitor(&redact(&spec), None, Vec::new());
     check_monitor(&spec, None, Vec::new()).is_empty()

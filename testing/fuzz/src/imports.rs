@@ -1,4 +1,4 @@
-//! The files of other monitors, and curl commands.
+//! Fuzzes the importers for other monitoring tools' files and for curl commands.
 
 use crate::Target;
 use hyperverge_import::openapi::Options;

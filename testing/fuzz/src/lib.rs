@@ -1,7 +1,11 @@
-//! Feeds made-up bytes to our own parsers of what targets, agents and editors send. A panic is a finding.
+//! Fuzz targets for HyperVerge's parsers of untrusted input from check targets, agents and users.
+//! Any panic is a bug.
 //!
-//! `make campaign NAME=fuzz` runs each target under libFuzzer. Add each finding to the seeds of its
-//! target, because `make test` runs all seeds.
+//! Start with `targets`, which collects the targets from each module. `server` provides the mock
+//! server for the network protocol targets.
+//!
+//! `make campaign NAME=fuzz` runs each target under libFuzzer. Add every crashing input to its
+//! target's seeds, so that `make test` runs it as a regression test.
 
 mod batches;
 mod certificates;
@@ -12,13 +16,13 @@ mod imports;
 mod server;
 mod web;
 
-/// Gives one input to a parser, and returns whether the parser accepted it.
+/// Feeds one input to a parser and returns whether the parser accepted it.
 pub type Run = Box<dyn Fn(&[u8]) -> bool>;
 
-/// One parser.
+/// A fuzz target for one parser.
 pub struct Target {
     pub name: &'static str,
-    /// The parser accepts the first one.
+    /// The initial corpus. The parser must accept the first seed.
     pub seeds: Vec<Vec<u8>>,
     pub run: Run,
 }

@@ -1,5 +1,5 @@
-//! Runs the target that `FUZZ_TARGET` names under libFuzzer. Without it, writes the seeds of each
-//! target into a folder of its name.
+//! Runs the target named by `FUZZ_TARGET` under libFuzzer. If the variable is unset, writes each
+//! target's seeds to a directory named after the target.
 
 #![no_main]
 

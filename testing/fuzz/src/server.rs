@@ -1,7 +1,8 @@
-//! Checks a server on this host that sends the input.
+//! Runs checks against a local mock server that responds with the fuzzer's input.
 //!
-//! The first byte of an input chooses the monitor. The rest are the server's turns, with [`PAUSE`]
-//! between them. Check and server share a thread, so nothing waits for a timeout.
+//! The first byte of the input selects the monitor. The rest are the server's messages, separated
+//! by [`MESSAGE_SEPARATOR`]. The check and the server share a thread, so neither has to wait for a
+//! timeout.
 
 use crate::Target;
 use futures_util::future::BoxFuture;
@@ -18,10 +19,10 @@ use tokio::net::{TcpListener, TcpStream};
 use tokio::runtime::{Builder, Runtime};
 
 const PAUSE: &[u8] = b"<->";
-/// Rounds of the runtime in which the check reads a turn and answers it.
+/// Number of times to yield so that the check can read a message and respond.
 const PATIENCE: usize = 8;
 
-/// Fits a turn to what the check has sent, such as its random id.
+/// Adapts a server message to the check's request, for example by copying a random ID.
 pub(crate) type Fit = fn(request: &[u8], turn: &[u8]) -> Vec<u8>;
 
 pub(crate) fn as_it_is(_: &[u8], turn: &[u8]) -> Vec<u8> {
@@ -41,7 +42,8 @@ impl Resolve for NoNames {
     }
 }
 
-/// Monitors of one server. `SERVER` in them stands for its address.
+/// A set of monitors that check the mock server. `SERVER` in their specifications is replaced with
+/// its address.
 pub(crate) struct Checks {
     pub(crate) runtime: Runtime,
     context: ProbeContext,
@@ -51,11 +53,13 @@ pub(crate) struct Checks {
 impl Checks {
     pub(crate) fn new(runtime: Runtime, server: SocketAddr, monitors: &[Value]) -> Self {
         let egress = EgressPolicy { allow: vec!["127.0.0.1".parse().expect("an address")] };
-        // An answer must not lead a check to another server. The campaign also has no network.
+        // Restrict ports and DNS so that a response can't redirect a check to another server. The
+        // fuzzing campaign also runs without network access.
         let mut settings = ProbeSettings { egress, ..ProbeSettings::default() };
         settings.rules.ports = vec![server.port()..=server.port()];
         settings.resolver = Some(std::sync::Arc::new(NoNames));
         let context = ProbeContext::new(settings).expect("a context");
+
         let prepare = |monitor: &Value| {
             let mut monitor = monitor.clone();
             monitor["name"] = json!("fuzz");
@@ -65,7 +69,7 @@ impl Checks {
         Self { runtime, monitors: monitors.iter().map(prepare).collect(), context }
     }
 
-    /// Whether the chosen check is `ok` before `serve` ends.
+    /// Runs the selected check and returns `true` if it succeeds before `serve` finishes.
     pub(crate) fn run(&self, choice: u8, serve: impl Future<Output = ()>) -> bool {
         let monitor = &self.monitors[usize::from(choice) % self.monitors.len()];
         let check = CheckId { monitor_name: "fuzz", region: "here", slot: 1, trace: None };
@@ -88,7 +92,7 @@ pub(crate) fn listen(monitors: &[Value]) -> (Checks, TcpListener) {
     (Checks::new(runtime, listener.local_addr().expect("its address"), monitors), listener)
 }
 
-/// The next connection. It ends with a reset, so that its port is free at once.
+/// Accepts a connection that is reset on close, so that its port can be reused immediately.
 pub(crate) async fn accept(listener: &TcpListener) -> TcpStream {
     let (stream, _) = listener.accept().await.expect("a connection");
     stream.set_zero_linger().and(stream.set_nodelay(true)).expect("its options");
@@ -101,7 +105,8 @@ pub(crate) async fn pause() {
     }
 }
 
-/// A target whose server speaks TCP. An empty turn closes the connection and takes the next one.
+/// Creates a fuzz target with a TCP server. An empty message closes the connection and accepts the
+/// next one.
 pub(crate) fn over_tcp(
     name: &'static str,
     monitors: &[Value],

@@ -1,4 +1,5 @@
-//! HTTP with its proxies, cookies and charsets, WebSocket, RDAP, and the answers of APIs.
+//! Fuzzes HTTP (including proxies, cookies and charsets), WebSocket, RDAP and API response
+//! handling.
 
 use crate::Target;
 use crate::server::{as_it_is, over_tcp, seed};
@@ -22,6 +23,7 @@ fn http() -> Target {
     ];
     let redirect = b"HTTP/1.1 302 Found\r\nLocation: /a?b\r\nSet-Cookie: a=b; Path=/; Max-Age=9\r\nContent-Length: 0\r\n\r\n";
     let challenge = b"HTTP/1.1 401 No\r\nWWW-Authenticate: Digest realm=\"a\", nonce=\"b\", qop=\"auth\"\r\n\r\n";
+
     let seeds = vec![
         seed(0, &[OK]),
         seed(0, &[redirect, b"", OK]),
@@ -63,7 +65,7 @@ fn rdap() -> Target {
     over_tcp("rdap", &[monitor], as_body, vec![seed(0, &[answer])])
 }
 
-/// Schemas, times, parts of texts and measurements.
+/// Fuzzes schema validation, timestamp parsing, string functions and measurements.
 fn api() -> Target {
     let item = json!({ "properties": { "at": { "pattern": "^\\d" }, "list": { "uniqueItems": true, "items": { "$ref": "#" } } } });
     let monitor = json!({

@@ -1,11 +1,12 @@
-//! The seeds reach their parsers, and no beginning of one makes a parser panic.
+//! Checks that the seeds reach their parsers, and that truncated seeds cause no panics.
 
 use hyperverge_fuzz::targets;
 
 #[test]
 fn seeds_reach_their_parsers_and_cause_no_panic() {
     for target in targets() {
-        // These succeed only after a handshake with random keys, which a seed cannot make.
+        // SSH and STARTTLS only succeed after a handshake with random keys, which a fixed seed
+        // can't perform.
         let can_succeed = !["ssh", "starttls"].contains(&target.name);
         assert_eq!((target.run)(&target.seeds[0]), can_succeed, "{target:?}");
         for seed in &target.seeds {

@@ -1,6 +1,8 @@
-//! QUIC as a control plane offers it: one raw ed25519 key (RFC 7250), and any
-//! raw ed25519 key from the other side. Written apart from the agent and from
-//! the control plane, so that it can contradict them.
+//! A QUIC server configuration for mock control planes. Start with `server_config`.
+//!
+//! The server presents a raw Ed25519 public key (RFC 7250) and accepts any raw Ed25519 client key.
+//! It is implemented independently of the agent and the control plane, so that it can expose their
+//! bugs.
 
 use ed25519_dalek::pkcs8::EncodePrivateKey;
 use ed25519_dalek::{SigningKey, VerifyingKey};
@@ -13,10 +15,10 @@ use rustls::sign::CertifiedKey;
 use rustls_pki_types::{CertificateDer, PrivatePkcs8KeyDer, SubjectPublicKeyInfoDer, UnixTime};
 use std::sync::Arc;
 
-/// RFC 8410: what stands before the 32 bytes of an ed25519 key.
+/// The `SubjectPublicKeyInfo` bytes that precede a 32-byte Ed25519 key (RFC 8410).
 const SPKI: [u8; 12] = [0x30, 0x2a, 0x30, 5, 6, 3, 0x2b, 0x65, 0x70, 3, 0x21, 0];
 
-/// The key the other side proved to hold.
+/// Returns the public key that the peer authenticated with.
 pub fn peer_key(connection: &Connection) -> Option<VerifyingKey> {
     let identity = connection.peer_identity()?;
     let chain = identity.downcast::<Vec<CertificateDer<'static>>>().ok()?;
@@ -24,11 +26,11 @@ pub fn peer_key(connection: &Connection) -> Option<VerifyingKey> {
     VerifyingKey::from_bytes(raw.try_into().ok()?).ok()
 }
 
-/// A server that shows `key`.
+/// Returns a server configuration that authenticates with `key`.
 ///
 /// # Panics
 ///
-/// If the TLS provider cannot do what the link needs, which is a bug.
+/// Panics if the TLS provider lacks a feature that the link requires, which is a bug.
 pub fn server_config(key: &SigningKey) -> quinn::ServerConfig {
     let der = key.to_pkcs8_der().expect("encodes");
     let signer =
@@ -36,6 +38,7 @@ pub fn server_config(key: &SigningKey) -> quinn::ServerConfig {
             .expect("ed25519");
     let spki = [&SPKI[..], key.verifying_key().as_bytes()].concat();
     let certified = Arc::new(CertifiedKey::new(vec![CertificateDer::from(spki)], signer));
+
     let provider = Arc::new(rustls::crypto::ring::default_provider());
     let mut config = rustls::ServerConfig::builder_with_provider(provider)
         .with_protocol_versions(&[&rustls::version::TLS13])
@@ -46,7 +49,8 @@ pub fn server_config(key: &SigningKey) -> quinn::ServerConfig {
     quinn::ServerConfig::with_crypto(Arc::new(QuicServerConfig::try_from(config).expect("a suite")))
 }
 
-/// Takes every ed25519 key that proves itself: who it is, is looked up later.
+/// Accepts any client that proves possession of an Ed25519 key. The client's identity is looked up
+/// later.
 #[derive(Debug)]
 struct AnyKey;
 

@@ -1,4 +1,4 @@
-//! Audits of what is stored against what was promised.
+//! Verifies stored data against HyperVerge's durability guarantees.
 
 use crate::Bed;
 use crate::agent_log::acknowledged;
@@ -8,8 +8,10 @@ use hyperverge_cli::wait::{Seen, until};
 use std::collections::{BTreeMap, BTreeSet};
 use std::time::Duration;
 
-/// Holds each agent to its word: what it says was acknowledged is in `stored`, once.
-/// Answers how many slots that were. The agents go on, so `stored` is read after their logs.
+/// Verifies that every result an agent logged as acknowledged is stored exactly once, and returns
+/// the number of slots checked.
+///
+/// `stored` is awaited after the logs are read, because the agents keep running.
 pub async fn every_acknowledged_result_is_stored_once(
     bed: &Bed,
     stored: impl Future<Output = Result<BTreeMap<Series, BTreeMap<i64, i64>>>>,
@@ -24,6 +26,7 @@ pub async fn every_acknowledged_result_is_stored_once(
         ensure!(!claimed.is_empty(), "{} was acknowledged nothing", agent.region());
         claims.push((agent, claimed));
     }
+
     let stored = stored.await?;
     let mut checked = 0;
     for (agent, claimed) in claims {
@@ -44,8 +47,8 @@ pub async fn every_acknowledged_result_is_stored_once(
     Ok(checked)
 }
 
-/// The next number of each lane is the one after the highest batch stored, with no number
-/// left out, and no agent was ever acknowledged a number past it.
+/// Verifies that each lane's batch numbers have no gaps, and that its counter follows the highest
+/// stored batch, so no later number was acknowledged.
 pub async fn counters_agree_with_batches(database: &Database) -> Result<()> {
     let lanes = database.lanes().await?;
     ensure!(!lanes.is_empty(), "no agent ever sent a batch");
@@ -57,8 +60,8 @@ pub async fn counters_agree_with_batches(database: &Database) -> Result<()> {
     Ok(())
 }
 
-/// Waits until, in each of `series` series, every slot from the first to the last
-/// stored one is either a result or reported as missed.
+/// Waits until there are `series_count` series, and every slot between the first and last of each
+/// has a result or is reported as missed.
 pub async fn until_no_gaps(database: &Database, series: usize, within: Duration) -> Result<()> {
     until("no slot is unaccounted for", within, async || {
         let mut known: BTreeMap<Series, BTreeSet<i64>> = BTreeMap::new();
@@ -72,6 +75,7 @@ pub async fn until_no_gaps(database: &Database, series: usize, within: Duration)
         if known.len() != series {
             return Ok(Seen::NotYet(format!("{} series", known.len())));
         }
+
         for (name, slots) in &known {
             let (first, last) = (slots.first(), slots.last());
             let (first, last) = first.zip(last).context("a series without slots")?;

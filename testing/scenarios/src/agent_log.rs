@@ -1,7 +1,7 @@
-//! What an agent says was acknowledged: its event `batch acknowledged`.
+//! Parses the `batch acknowledged` events in an agent's log.
 //!
-//! This is the agent's side of the promise. A line that `kill -9` cut off is no
-//! line; it was not acknowledged as far as anybody knows.
+//! These events show which results the agent considers durable. A line truncated by `kill -9` is
+//! ignored, so its batch counts as unacknowledged.
 
 use anyhow::{Context, Result};
 use serde_json::Value;
@@ -10,10 +10,10 @@ use uuid::Uuid;
 
 const EVENT: &str = "batch acknowledged";
 
-/// A batch that was acknowledged.
+/// A batch acknowledgement logged by an agent.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct Acknowledged {
-    /// `live` or `backlog`.
+    /// The spool lane: `live` or `backlog`.
     pub lane: String,
     pub number: i64,
     pub stored: i64,
@@ -22,7 +22,7 @@ pub struct Acknowledged {
     pub slots: Vec<Slot>,
 }
 
-/// One slot's own check.
+/// Identifies a scheduled check.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
 pub struct Slot {
     pub monitor: Uuid,
@@ -30,7 +30,7 @@ pub struct Slot {
     pub slot: i64,
 }
 
-/// Every acknowledgement in the log at `path`, in order; one batch may be in it twice.
+/// Returns the acknowledgements in the log at `path`, in order. A batch may appear twice.
 pub fn acknowledged(path: &Path) -> Result<Vec<Acknowledged>> {
     let text = std::fs::read(path).with_context(|| format!("reading {}", path.display()))?;
     let text = String::from_utf8_lossy(&text);
@@ -70,6 +70,7 @@ mod tests {
         );
         let torn = &line[..line.len() - 20];
         std::fs::write(&path, format!("{{\"level\":\"INFO\"}}\n{line}\n{torn}")).expect("written");
+
         let batches = acknowledged(&path).expect("read");
         assert_eq!(batches.len(), 1);
         assert_eq!((batches[0].number, batches[0].stored), (4, 1));

@@ -1,19 +1,21 @@
-//! Records everything that the API answers to GET, and compares it with the answers of another version.
+//! Records the API's responses to all GET requests, and compares them with another version's
+//! responses.
 
 use anyhow::{Context, Result};
 use hyperverge_cli::client::Client;
 use serde_json::{Map, Value, json};
 
 const PREFIX: &str = "/api/v1/";
-/// The API's own description, which is recorded too. [`crate::contract`] compares it.
+/// The path of the OpenAPI document. It is recorded here, but compared by [`crate::contract`].
 pub const DOCUMENT: &str = "openapi.json";
 
-/// Fields of a monitor's regions that change while no agent reports: a vote is valid for a limited time.
+/// Region fields that change even when no agent reports, because votes expire.
 const AGEING: [&str; 4] = ["message", "reason", "since", "state"];
-/// Sentences of an explanation. The program composes them when somebody asks, so their wording may change.
+/// Text fields of an explanation. They are generated on request, so their wording may change
+/// between versions.
 const COMPOSED: [&str; 6] = ["arithmetic", "rebuilt_from", "summary", "unknown", "why", "with"];
 
-/// Answers about the moment of the request, which no recording can hold.
+/// Endpoints that describe the current moment, and so can't be compared with a recording.
 const PRESENT: [&str; 7] = [
     "board",
     "board/checks",
@@ -24,18 +26,21 @@ const PRESENT: [&str; 7] = [
     "region-differences",
 ];
 
-/// Where a browser is sent to sign in, and comes back from it.
+/// Prefix of the endpoints used for browser redirects during SSO.
 const BROWSERS: &str = "auth/oidc/";
 
-/// What the API shows in place of a secret.
+/// The placeholder that the API returns instead of a secret.
 const SECRET: &str = "__redacted__";
 
-/// Asks for every path of the API's document that has a GET. Where a path names an item, it asks for
-/// each item of the list above it. Monitors are explained as they were at the time `at`.
+/// Records the response of every GET endpoint in the OpenAPI document.
+///
+/// Paths with an `{id}` are requested for each item in the parent collection. Monitor explanations
+/// are requested for the time `at`.
 pub async fn record(client: &Client, at: &str) -> Result<Map<String, Value>> {
     let document: Value = client.get(DOCUMENT).await?;
     let paths = document["paths"].as_object().context("no paths in the API's document")?;
     let readable = paths.iter().filter(|(_, item)| item.get("get").is_some());
+
     let mut answers = Map::new();
     for (path, _) in readable {
         let Some(path) = path.strip_prefix(PREFIX) else { continue };
@@ -43,7 +48,7 @@ pub async fn record(client: &Client, at: &str) -> Result<Map<String, Value>> {
             continue;
         }
         if matches!(path, "history" | "board/checks") {
-            // They are always asked for certain monitors.
+            // These endpoints require a list of monitors.
             let monitors = ask(client, "monitors").await?;
             let ids = monitors["items"].as_array().into_iter().flatten();
             let ids: Vec<&str> = ids.filter_map(|monitor| monitor["id"].as_str()).collect();
@@ -53,9 +58,10 @@ pub async fn record(client: &Client, at: &str) -> Result<Map<String, Value>> {
             answers.insert(path.clone(), ask(client, &path).await?);
             continue;
         }
+
         let Some((list, rest)) = path.split_once("{id}") else {
             let query = match path {
-                // Each sign-in adds to the audit log.
+                // Limit the time range, because each sign-in adds an audit log entry.
                 "audit-log" | "audit-log/export" => format!("?to={at}"),
                 "region-comparison" => format!("?{}", hour_before(at)?),
                 "reports" => format!("?{}", hour_before(&settled(at)?)?),
@@ -65,6 +71,7 @@ pub async fn record(client: &Client, at: &str) -> Result<Map<String, Value>> {
             answers.insert(path.clone(), ask(client, &path).await?);
             continue;
         };
+
         let query = match path {
             "monitors/{id}/explain" => format!("?at={at}"),
             "monitors/{id}/measurements" | "monitors/{id}/series" => {
@@ -84,18 +91,19 @@ pub async fn record(client: &Client, at: &str) -> Result<Map<String, Value>> {
     Ok(answers)
 }
 
-/// The query for the hour that ends at `at`.
+/// Returns the query string for the hour ending at `at`.
 fn hour_before(at: &str) -> Result<String> {
     let from = at.parse::<jiff::Timestamp>()? - jiff::SignedDuration::from_hours(1);
     Ok(format!("from={from:.3}&to={at}"))
 }
 
-/// A time shortly before `at`. The time after the last check becomes unknown when no further check follows.
+/// Returns a time shortly before `at`. This avoids the period after the last check, which becomes
+/// unknown if no further check follows.
 fn settled(at: &str) -> Result<String> {
     Ok(format!("{:.3}", at.parse::<jiff::Timestamp>()? - jiff::SignedDuration::from_secs(10)))
 }
 
-/// Asks again for every path in `recorded` and lists what is missing or different.
+/// Repeats every request in `recorded` and describes any missing or changed values.
 pub async fn differences(client: &Client, recorded: &Map<String, Value>) -> Result<Vec<String>> {
     let mut found = Vec::new();
     let is_stored = |path: &str| {
@@ -133,26 +141,27 @@ fn comparable_audit_log(response: &Value) -> Result<Value> {
     Ok(page)
 }
 
-/// An answer that is not JSON is one text.
+/// Fetches `path` as JSON. Any other response is returned as a JSON string.
 async fn ask(client: &Client, path: &str) -> Result<Value> {
     let text = client.get_text(path).await?;
     Ok(serde_json::from_str(&text).unwrap_or(Value::String(text)))
 }
 
-/// The fields whose values may differ although the stored data is the same.
+/// Returns the fields of `path` whose values can change even if the stored data doesn't.
 fn varying(path: &str) -> &'static [&'static str] {
     let path = path.split('?').next().unwrap_or_default();
     match path.rsplit('/').next() {
         Some("overview" | "region-comparison" | "regions") => &AGEING,
         Some("explain") => &COMPOSED,
-        // A report may have come while no control plane was running, so the next one is awaited.
+        // A ping may have been missed while the control plane was down, so the deadline moves to
+        // the next ping.
         Some("heartbeat") => &["due_at"],
         Some("people") => &["seen_at"],
         // Expired sessions and tokens are omitted.
         Some("access") => &["enrollment_tokens", "sessions"],
-        // These compare the agents with the control plane that answers.
+        // These fields depend on the version of the running control plane.
         Some("versions") => &["control_plane", "lacks"],
-        // These reach up to the present.
+        // These fields cover a period that ends at the current time.
         Some("history") => &["days", "uptime"],
         Some("lanes") => &["spans", "to"],
         // An overdue escalation step is reported as due now.
@@ -165,7 +174,8 @@ fn varying(path: &str) -> &'static [&'static str] {
     }
 }
 
-/// Notes everything of `recorded` that `answer` lacks. New fields are welcome.
+/// Adds each part of `recorded` that is missing or different in `actual` to `differences`. New
+/// fields are allowed.
 fn compare(
     place: &str,
     varying: &[&str],
@@ -189,9 +199,9 @@ fn compare(
                 compare(&format!("{place}[{at}]"), varying, recorded, answer, found);
             }
         }
-        // The released version shows secrets.
+        // The recorded version returned secrets that are now redacted.
         (Value::String(_), Value::String(answer)) if answer.contains(SECRET) => {}
-        // A post-mortem says when it was written.
+        // Post-mortems always differ, because they include their generation time.
         (Value::String(_), Value::String(_)) if place.ends_with("/post-mortem") => {}
         _ if recorded == answer => {}
         _ => found.push(format!("{place}: was {recorded}, is {answer}")),

@@ -1,8 +1,8 @@
-//! A whole HyperVerge for one test, and its end.
+//! Starts and stops a complete HyperVerge installation for one test.
 //!
-//! A test ends with [`Bed::finish`], which stops every program in good order and
-//! looks for what none of them may have said. A bed dropped before belongs to a
-//! test that failed: its folder is kept and the ends of the logs are shown.
+//! Tests must end with [`Testbed::finish`], which shuts down every process gracefully and checks
+//! the logs for errors. Dropping a testbed without it indicates a failed test, so the directory is
+//! kept and the end of each log is printed.
 
 use crate::environment::{self, say};
 use crate::postgres::ScratchDatabase;
@@ -16,62 +16,62 @@ use std::net::{IpAddr, Ipv4Addr};
 use std::path::{Path, PathBuf};
 use tempfile::TempDir;
 
-/// The e-mail address and the password of who registered first.
+/// Email address and password of the first registered user.
 pub const OWNER: (&str, &str) = ("owner@example.com", "correct horse battery staple");
-/// Names of the channels that [`Bed::make_channels`] makes.
+/// Name of the webhook channel created by [`Testbed::create_channels`].
 pub const WEBHOOK_CHANNEL: &str = "hook";
 pub const EMAIL_CHANNEL: &str = "mail";
-/// Who gets the mail.
+/// The recipient of the email channel.
 pub const RECIPIENT: &str = "on-call@example.com";
-/// Set, the folder of a test that passed is kept too.
+/// If this environment variable is set, the directory is also kept for passing tests.
 const KEEP_VARIABLE: &str = "HYPERVERGE_TEST_KEEP";
-/// What the runtime says of a panic.
+/// Text that identifies a panic in a log.
 const PANIC: &str = "panicked";
-/// Lines of each log that a failed test shows.
+/// Number of lines printed from the end of each log when a test fails.
 const SHOWN_LINES: usize = 25;
 
-/// How a bed differs from the defaults.
+/// Options for starting a testbed.
 #[derive(Debug, Clone, Default)]
 pub struct Setup {
-    /// One agent each.
+    /// The regions to create, with one agent each.
     pub regions: Vec<&'static str>,
-    /// Settings of the control plane, as environment variables.
+    /// Environment variables that configure the control plane.
     pub control_plane_env: Vec<(&'static str, &'static str)>,
     pub layout: Layout,
-    /// The control plane's folder is here, instead of beside everything else.
+    /// Overrides the control plane's data directory, which is normally inside the test directory.
     pub disk: Option<PathBuf>,
-    /// The URL of its database, instead of a SQLite file.
+    /// A database to use instead of the default SQLite file.
     pub database: Option<String>,
-    /// The programs; without any, those of `HYPERVERGE_TEST_BIN_DIR`.
+    /// The binaries to run. Defaults to those in `HYPERVERGE_TEST_BIN_DIR`.
     pub binaries: Option<Binaries>,
-    /// Where the target listens, if not on 127.0.0.1.
+    /// The address that the target listens on. Defaults to 127.0.0.1.
     pub target_ip: Option<IpAddr>,
-    /// Nobody registers, so there can be no agents.
+    /// Skips registering the owner, in which case no agents can be enrolled.
     pub without_owner: bool,
 }
 
-/// Which processes make up the control plane.
+/// The processes and database that make up the control plane.
 #[derive(Debug, Clone, Copy, Default, PartialEq, Eq)]
 pub enum Layout {
-    /// One, on SQLite.
+    /// A single process using SQLite.
     #[default]
     One,
-    /// One, on a database of its own in PostgreSQL.
+    /// A single process using a dedicated PostgreSQL database.
     OnPostgres,
-    /// Two with the roles gateway and scheduler and one with api and notifier, on a
-    /// database of their own in PostgreSQL.
+    /// Two gateway and scheduler processes, and one API and notifier process, sharing a dedicated
+    /// PostgreSQL database.
     Split,
-    /// Two with all roles, on a database of their own in PostgreSQL. Agents join them
-    /// in turn.
+    /// Two processes with all roles, sharing a dedicated PostgreSQL database. Agents enrol with
+    /// them alternately.
     Twins,
 }
 
-/// Everything that runs.
+/// A running installation with its agents, target and notification receivers.
 #[derive(Debug)]
 pub struct Bed {
-    /// The one that serves the API.
+    /// The control plane process that serves the API.
     pub control_plane: ControlPlane,
-    /// The others, if there are any; see [`Layout`].
+    /// Any additional control plane processes. See [`Deployment`].
     pub gateways: Vec<ControlPlane>,
     pub(crate) postgres: Option<ScratchDatabase>,
     pub agents: Vec<Agent>,
@@ -82,7 +82,7 @@ pub struct Bed {
 }
 
 impl Bed {
-    /// Starts everything; an owner is registered, the agents are enrolled and run.
+    /// Starts all processes, registers an owner and enrols the agents.
     pub async fn raise(setup: Setup) -> Result<Self> {
         rustls::crypto::ring::default_provider().install_default().ok();
         let folder = tempfile::Builder::new().prefix("hyperverge-e2e-").tempdir()?;
@@ -91,6 +91,7 @@ impl Bed {
         if let Some(disk) = &setup.disk {
             std::os::unix::fs::symlink(disk, folder.path().join("control-plane"))?;
         }
+
         let postgres = match setup.layout {
             Layout::One => None,
             Layout::OnPostgres | Layout::Split | Layout::Twins => {
@@ -103,12 +104,14 @@ impl Bed {
             Layout::Split => prepare_split(&mut place, &receiver.smtp(), &mut gateways)?,
             Layout::Twins => prepare_twins(&mut place, &receiver.smtp(), &mut gateways)?,
         };
+
         let client = client_of(&control_plane)?;
         let target =
             Target::start_at(setup.target_ip.unwrap_or(Ipv4Addr::LOCALHOST.into())).await?;
         let (receiver, folder, agents) = (Some(receiver), Some(folder), Vec::new());
         let mut bed =
             Self { control_plane, gateways, postgres, agents, client, target, receiver, folder };
+
         for gateway in &mut bed.gateways {
             gateway.start().await?;
         }
@@ -116,12 +119,14 @@ impl Bed {
         if !setup.without_owner {
             bed.client.register().await.context("registering the owner")?;
         }
+
         let twin = match setup.layout {
             Layout::Twins => Some(client_of(&bed.gateways[0])?),
             Layout::One | Layout::OnPostgres | Layout::Split => None,
         };
         for (turn, region) in setup.regions.into_iter().enumerate() {
-            // A token names the addresses of the control plane that gave it.
+            // An enrolment token contains its issuer's addresses, so alternating issuers spreads
+            // the agents.
             let joins = twin.as_ref().filter(|_| turn % 2 == 1).unwrap_or(&bed.client);
             let token = joins.enrollment_token(region).await?;
             let mut agent = Agent::enrol(&place, region, &token).await?;
@@ -131,7 +136,8 @@ impl Bed {
         Ok(bed)
     }
 
-    /// Makes a webhook and a mail channel and has the receiver verify the webhook's signatures.
+    /// Creates a webhook channel and an email channel, and makes the receiver verify webhook
+    /// signatures.
     pub async fn make_channels(&self) -> Result<()> {
         let receiver = self.receiver()?;
         let webhook = json!({
@@ -143,6 +149,7 @@ impl Bed {
         let secret = answer["secret"].as_str().context("no secret in the answer")?;
         ensure!(secret.starts_with("whsec_"), "the secret has no standard form");
         receiver.set_secret(WEBHOOK_CHANNEL, secret)?;
+
         let email = json!({
             "name": EMAIL_CHANNEL, "kind": "email", "config": { "to": [RECIPIENT] },
         });
@@ -150,7 +157,8 @@ impl Bed {
         Ok(())
     }
 
-    /// Makes a monitor of the target that tells both channels, with `more` laid over it.
+    /// Creates a monitor that checks the target and notifies both channels. Fields in `overrides`
+    /// replace the defaults.
     pub async fn make_monitor(&self, name: &str, interval: &str, more: Value) -> Result<String> {
         let mut spec = json!({
             "name": name,
@@ -165,7 +173,7 @@ impl Bed {
         self.client.create_monitor(&spec).await.with_context(|| format!("making monitor {name}"))
     }
 
-    /// The id of what is called `name` in a `list` of the API, such as `monitors`.
+    /// Returns the ID of the item called `name` in an API collection, such as `monitors`.
     pub async fn id_of(&self, list: &str, name: &str) -> Result<String> {
         let page: Value = self.client.get(&format!("{list}?limit=200")).await?;
         let mut items = page["items"].as_array().into_iter().flatten();
@@ -174,24 +182,24 @@ impl Bed {
         id.with_context(|| format!("{list} lists no {name}"))
     }
 
-    /// The receivers.
+    /// Returns the email and webhook receiver.
     pub fn receiver(&self) -> Result<&Receiver> {
         self.receiver.as_ref().context("the receivers were stopped")
     }
 
-    /// The agent of `region`.
+    /// Returns the agent in `region`.
     pub fn agent(&mut self, region: &str) -> Result<&mut Agent> {
         let agent = self.agents.iter_mut().find(|agent| agent.region() == region);
         agent.with_context(|| format!("no agent in {region}"))
     }
 
-    /// Stops everything in good order; each program must end by itself, and
-    /// none may have logged an error.
+    /// Shuts down all processes. Fails if any process has to be killed or has logged an error.
     pub async fn finish(self) -> Result<()> {
         self.end(&["\"level\":\"ERROR\"", PANIC]).await
     }
 
-    /// The same after faults that programs had to report; none may have panicked.
+    /// Like `finish`, but for tests that inject faults: logged errors are allowed, while panics are
+    /// not.
     pub async fn finish_after_faults(self) -> Result<()> {
         self.end(&[PANIC]).await
     }
@@ -209,6 +217,7 @@ impl Bed {
         if let Some(receiver) = self.receiver.take() {
             receiver.stop().await?;
         }
+
         for log in self.logs() {
             let errors = lines_with(&log, forbidden);
             ensure!(errors.is_empty(), "{} holds errors:\n{}", log.display(), errors.join("\n"));
@@ -261,13 +270,14 @@ pub(crate) fn client_of(control_plane: &ControlPlane) -> Result<Client> {
     Ok(Client::new(&control_plane.url(), login)?)
 }
 
-/// One machine, one set of keys; elsewhere they come as `…_FILE` from a secret store.
+/// Makes all replicas share one key directory. Across hosts, keys would come from a secret store
+/// through the `…_FILE` variables.
 fn share_keys(place: &mut Place) {
     let keys = place.dir.join("keys").display().to_string();
     place.control_plane_env.push(("HYPERVERGE_KEYS__DIR".to_owned(), keys));
 }
 
-/// Two that do everything.
+/// Prepares two replicas that each run all roles.
 fn prepare_twins(
     place: &mut Place,
     smtp: &str,
@@ -278,7 +288,8 @@ fn prepare_twins(
     ControlPlane::prepare_replica(place, smtp, "twin-1", None)
 }
 
-/// Two gateways with schedulers, and an API whose tokens name both.
+/// Prepares two gateway and scheduler processes, and an API process whose enrolment tokens list
+/// both gateways.
 fn prepare_split(
     place: &mut Place,
     smtp: &str,
@@ -295,8 +306,10 @@ fn prepare_split(
     ControlPlane::prepare_replica(&api, smtp, "api", Some("api,notifier"))
 }
 
-/// The lines of `log` that contain one of `words`.
-/// A dead letter is an error, except where a test had its receiver answer 410 ([`Receiver::set_gone`]).
+/// Returns the lines of `log` that contain any of `patterns`.
+///
+/// Dead letters are logged as errors, but are ignored if the test caused them with an HTTP 410
+/// response ([`Receiver::set_gone`]).
 fn lines_with(log: &Path, words: &[&str]) -> Vec<String> {
     let text = String::from_utf8_lossy(&std::fs::read(log).unwrap_or_default()).into_owned();
     let bad = |line: &&str| words.iter().any(|word| line.contains(word));

@@ -1,21 +1,21 @@
-//! The one place of this crate that reads clocks.
+//! Clock access. No other module in this crate reads the time directly.
 
 use jiff::Timestamp;
 use std::time::{Instant, SystemTime};
 
-/// The time of day.
+/// Returns the current wall-clock time.
 #[expect(clippy::disallowed_methods, reason = "the one place")]
 pub fn wall() -> Timestamp {
     Timestamp::try_from(SystemTime::now()).expect("the clock is before the year 9999")
 }
 
-/// For measuring how long something takes.
+/// Returns the current monotonic time, for measuring durations.
 #[expect(clippy::disallowed_methods, reason = "the one place")]
 pub(crate) fn monotonic() -> Instant {
     Instant::now()
 }
 
-/// The time of day as the API writes it.
+/// Returns the current time in the API's timestamp format.
 pub fn timestamp() -> String {
     format!("{:.3}", wall())
 }

@@ -1,5 +1,5 @@
-//! What the control plane stored, read from its SQLite file and not through the
-//! API, so that neither can cover for the other.
+//! Reads the control plane's SQLite database directly, so that storage bugs and API bugs can't mask
+//! each other.
 
 use anyhow::{Context, Result};
 use hyperverge_control_core::series::Day;
@@ -12,8 +12,8 @@ use uuid::Uuid;
 
 const BUSY_TIMEOUT: Duration = Duration::from_secs(10);
 
-/// Has the control plane expect numbers of batches that are higher `by` this much, as if as
-/// many had been stored.
+/// Advances every lane's next batch number by `count`, as if that many more batches had been
+/// stored.
 pub async fn raise_lanes(path: &Path, by: i64) -> Result<()> {
     let options = SqliteConnectOptions::new().filename(path).busy_timeout(BUSY_TIMEOUT);
     let mut database = sqlx::SqliteConnection::connect_with(&options).await?;
@@ -22,12 +22,13 @@ pub async fn raise_lanes(path: &Path, by: i64) -> Result<()> {
     Ok(database.close().await?)
 }
 
-/// Ends every lease, so that the next control plane works at once and does not wait for one that was killed.
+/// Expires all leases, so that a new control plane doesn't have to wait for those of a killed
+/// process.
 pub async fn end_leases(path: &Path) -> Result<()> {
     execute(path, "UPDATE leases SET held_until = 0").await
 }
 
-/// Marks every agent as lost. A control plane with only the role `api` never does that.
+/// Marks all agents as offline, which a control plane with only the `api` role never does.
 pub async fn lose_agents(path: &Path) -> Result<()> {
     execute(path, "UPDATE agents SET lost_at = last_heartbeat_at WHERE lost_at IS NULL").await
 }
@@ -39,11 +40,11 @@ pub(crate) async fn execute(path: &Path, sql: &'static str) -> Result<()> {
     Ok(database.close().await?)
 }
 
-/// A control plane's database, read only.
+/// A read-only connection to a control plane's database.
 #[derive(Debug)]
 pub struct Database(SqlitePool);
 
-/// The slots of one monitor in one region under one revision.
+/// Identifies the checks of one monitor revision in one region.
 #[derive(Debug, Clone, PartialEq, Eq, PartialOrd, Ord)]
 pub struct Series {
     pub monitor: Uuid,
@@ -51,7 +52,7 @@ pub struct Series {
     pub revision: i64,
 }
 
-/// The counter of an agent's lane, and the batches it stands for.
+/// The counter of an agent's lane, with statistics on its stored batches.
 #[derive(Debug, Clone)]
 pub struct Lane {
     pub agent: String,
@@ -63,7 +64,7 @@ pub struct Lane {
     pub highest: Option<i64>,
 }
 
-/// A row of the outbox.
+/// A row of the `deliveries` table, which is the notification outbox.
 #[derive(Debug, Clone)]
 pub struct Delivery {
     pub incident: Uuid,
@@ -72,7 +73,7 @@ pub struct Delivery {
     pub last_error: Option<String>,
 }
 
-/// What of an incident decides who must have been told.
+/// The incident fields that determine which notifications are expected.
 #[derive(Debug, Clone)]
 pub struct IncidentRow {
     pub id: Uuid,
@@ -80,22 +81,22 @@ pub struct IncidentRow {
     pub verdict: String,
     pub resolved: bool,
     pub paged: bool,
-    /// The incident through which its group is told, if it is in one.
+    /// The lead incident through which this incident's group is notified, if it is in a group.
     pub lead: Option<Uuid>,
 }
 
-/// A stored check.
+/// A stored check result.
 #[derive(Debug, Clone)]
 pub struct Check {
     pub region: String,
-    /// Nil for a slot's own check.
+    /// The confirmation round's ID, or the nil UUID for a scheduled check.
     pub burst: Uuid,
     pub index: i64,
     pub failed: bool,
     pub received_at: i64,
 }
 
-/// What a region was asked in a burst, and what it answered.
+/// A region's order in a confirmation round, and its results.
 #[derive(Debug, Clone)]
 pub struct Order {
     pub burst: Uuid,
@@ -103,12 +104,12 @@ pub struct Order {
     pub sent: bool,
     pub failures: i64,
     pub successes: i64,
-    /// How the burst ended, once it has.
+    /// The outcome of the round, or `None` while it is in progress.
     pub outcome: Option<String>,
 }
 
 impl Database {
-    /// Opens the file at `path`.
+    /// Opens the SQLite database at `path`.
     pub async fn open(path: &Path) -> Result<Self> {
         let options =
             SqliteConnectOptions::new().filename(path).read_only(true).busy_timeout(BUSY_TIMEOUT);
@@ -116,13 +117,15 @@ impl Database {
         pool.map(Self).with_context(|| format!("opening {}", path.display()))
     }
 
-    /// Gives the file up.
+    /// Closes the connection.
     pub async fn close(self) {
         self.0.close().await;
     }
 
-    /// How often each slot's own check is stored, by series: as a row, in a packed day, or in the table of an
-    /// older version. One that is being moved may be in two of these places, and is shown once.
+    /// Counts the stored copies of each scheduled check, by series and slot.
+    ///
+    /// This covers recent rows, compacted segments and the legacy `results` table. A check that is
+    /// being moved may be in two of them, but is only counted once.
     pub async fn slots(&self) -> Result<BTreeMap<Series, BTreeMap<i64, i64>>> {
         const ROWS: &str = "SELECT s.monitor_id, g.name, c.revision, c.slot, count(*) AS copies \
              FROM checks c JOIN series s ON s.id = c.series \
@@ -133,8 +136,9 @@ impl Database {
              WHERE r.burst_id = zeroblob(16) GROUP BY 1, 2, 3, 4";
         const DAYS: &str = "SELECT s.monitor_id, g.name, d.body FROM segments d JOIN series s ON s.id = d.series \
              JOIN regions g ON g.organisation_id = s.organisation_id AND g.id = s.region_id";
+
         let mut slots: BTreeMap<Series, BTreeMap<i64, i64>> = BTreeMap::new();
-        // One look, so that nothing moves meanwhile.
+        // Read in one transaction, so that checks can't move between the queries.
         let mut look = self.0.begin().await?;
         for sql in [ROWS, OLDER] {
             for row in sqlx::query(sql).fetch_all(&mut *look).await? {
@@ -145,6 +149,7 @@ impl Database {
                 *copies = row.try_get::<i64, _>(4)?.max(*copies);
             }
         }
+
         for row in sqlx::query(DAYS).fetch_all(&mut *look).await? {
             let (monitor, region): (Uuid, String) = (row.try_get(0)?, row.try_get(1)?);
             let day = Day::unpack(&row.try_get::<Vec<u8>, _>(2)?)?;
@@ -157,7 +162,8 @@ impl Database {
         Ok(slots)
     }
 
-    /// Results that an older version stored and that are not converted, and checks that are old enough to be packed.
+    /// Returns the number of unconverted legacy results and the number of checks that are due for
+    /// compaction.
     pub async fn to_be_packed(&self) -> Result<(i64, i64)> {
         let row = sqlx::query(
             "SELECT (SELECT count(*) FROM results), \
@@ -168,7 +174,7 @@ impl Database {
         Ok((row.try_get(0)?, row.try_get(1)?))
     }
 
-    /// Ranges of slots that were due and not observed, with the reason's number.
+    /// Returns each range of missed slots as `(series, first slot, last slot, reason code)`.
     pub async fn missed(&self) -> Result<Vec<(Series, i64, i64, i64)>> {
         let rows = sqlx::query(
             "SELECT m.monitor_id, g.name, m.revision, m.first_slot, m.last_slot, m.reason \
@@ -189,7 +195,7 @@ impl Database {
             .collect()
     }
 
-    /// Every stored check of `monitor`, in the order in which they started.
+    /// Returns all stored checks for `monitor`, ordered by start time.
     pub async fn checks(&self, monitor: Uuid) -> Result<Vec<Check>> {
         let rows = sqlx::query(
             "SELECT g.name, COALESCE(c.burst_id, zeroblob(16)), c.burst_index, c.outcome = 3, \
@@ -214,7 +220,7 @@ impl Database {
             .collect()
     }
 
-    /// Every order of a burst about `monitor`, the oldest burst first.
+    /// Returns all confirmation orders for `monitor`, oldest round first.
     pub async fn burst_orders(&self, monitor: Uuid) -> Result<Vec<Order>> {
         let rows = sqlx::query(
             "SELECT o.burst_id, g.name, o.sent_at IS NOT NULL, o.failures, o.successes, b.outcome \
@@ -240,7 +246,7 @@ impl Database {
             .collect()
     }
 
-    /// When the timeline of `incident` first says that it is down.
+    /// Returns the time of the first `down` event in the incident's timeline.
     pub async fn down_at(&self, incident: Uuid) -> Result<Option<i64>> {
         let row = sqlx::query(
             "SELECT min(at) FROM incident_events WHERE incident_id = ? AND verdict = 'down'",
@@ -251,7 +257,7 @@ impl Database {
         Ok(row.try_get(0)?)
     }
 
-    /// Every lane's counter beside the batches that were stored.
+    /// Returns the counter and batch statistics of every lane.
     pub async fn lanes(&self) -> Result<Vec<Lane>> {
         let rows = sqlx::query(
             "SELECT l.agent_id, g.name, l.lane, l.next_number, count(b.number), min(b.number), max(b.number) \
@@ -279,7 +285,7 @@ impl Database {
             .collect()
     }
 
-    /// The whole outbox.
+    /// Returns all rows in the notification outbox.
     pub async fn deliveries(&self) -> Result<Vec<Delivery>> {
         let rows =
             sqlx::query("SELECT incident_id, kind, state, last_error FROM deliveries ORDER BY id")
@@ -297,14 +303,14 @@ impl Database {
             .collect()
     }
 
-    /// Trials that still have a part of an answer.
+    /// Counts the test runs that still store part of a response.
     pub async fn kept_previews(&self) -> Result<i64> {
         let sql =
             "SELECT count(*) FROM trials WHERE sealed_preview IS NOT NULL OR length(answer) > 0";
         Ok(sqlx::query(sql).fetch_one(&self.0).await?.try_get(0)?)
     }
 
-    /// Page intents that nobody has settled yet.
+    /// Counts the notification intents that are still pending.
     pub async fn unsettled_intents(&self) -> Result<i64> {
         let row = sqlx::query("SELECT count(*) FROM page_intents WHERE settled_at IS NULL")
             .fetch_one(&self.0)
@@ -312,7 +318,7 @@ impl Database {
         Ok(row.try_get(0)?)
     }
 
-    /// Every incident.
+    /// Returns all incidents, ordered by ID.
     pub async fn incidents(&self) -> Result<Vec<IncidentRow>> {
         let rows = sqlx::query(
             "SELECT i.id, i.subject_kind, i.verdict, i.resolved_at IS NOT NULL, i.paged, g.lead_incident_id
@@ -337,8 +343,8 @@ impl Database {
     }
 }
 
-/// Writes checks of one monitor that nobody made, half a minute apart and long ago: `results` where the released
-/// version stored them, and as many where today's does before it packs them.
+/// Inserts old synthetic checks, 30 seconds apart: `count` into the legacy `results` table, and
+/// another `count` into the uncompacted `checks` table.
 pub async fn fill_with_history(path: &Path, results: i64) -> Result<()> {
     const OLDER: &str = "WITH RECURSIVE slots(n) AS (SELECT 0 UNION ALL SELECT n + 1 FROM slots WHERE n + 1 < ?1)
         INSERT INTO results (organisation_id, monitor_id, region_id, revision, slot, burst_id, burst_index, agent_id,
@@ -354,6 +360,7 @@ pub async fn fill_with_history(path: &Path, results: i64) -> Result<()> {
         SELECT (SELECT id FROM series WHERE monitor_id = ?3), (?2 + n) * 30000000, 1, 0, ?2 + n,
             (SELECT MIN(number) FROM agents), 1, 0, 5000, 0, 10
         FROM slots";
+
     let options = SqliteConnectOptions::new().filename(path).busy_timeout(BUSY_TIMEOUT);
     let mut database = sqlx::SqliteConnection::connect_with(&options).await?;
     let now: i64 = sqlx::query_scalar("SELECT unixepoch()").fetch_one(&mut database).await?;

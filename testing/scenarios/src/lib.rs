@@ -1,16 +1,16 @@
-//! HyperVerge end to end, with real processes.
+//! Support for end-to-end tests that run HyperVerge as real processes.
 //!
-//! [`Bed`] raises what a test needs: control plane, enrolled agents, a target
-//! with a switch and the receivers ([`receiver`]: a mail server and a webhook
-//! verifier that are not ours). It stands on `hyperverge_cli`'s fleet, the same
-//! that `hyperverge demo` runs. [`database`] reads what was stored past the
-//! API, [`agent_log`] what agents say was acknowledged; tests compare the two.
+//! Start with [`Testbed`]. It runs a control plane, enrolled agents, a controllable target, and a
+//! third-party email server and webhook verifier ([`receiver`]). It builds on the same fleet from
+//! `hyperverge_cli` as `hyperverge demo`. [`database`] reads stored data without going through the
+//! API, and [`agent_log`] reads the acknowledgements that agents logged, so that tests can compare
+//! the two.
 //!
-//! The programs are found by `HYPERVERGE_TEST_BIN_DIR`, Python with the
-//! receivers' libraries by `HYPERVERGE_TEST_PYTHON`; `scripts/test-environment` sets both.
-//! `HYPERVERGE_TEST_KEEP=1` keeps the folder of a test that passed, logs and all.
+//! `HYPERVERGE_TEST_BIN_DIR` locates the binaries, and `HYPERVERGE_TEST_PYTHON` locates a Python
+//! with the receivers' libraries. `scripts/test-environment` sets both. Set
+//! `HYPERVERGE_TEST_KEEP=1` to keep the directory and logs of a passing test.
 //!
-//! To add a scenario: a file under `tests/scenarios/` with one story in it.
+//! To add a scenario, create a file for it in `tests/scenarios/`.
 
 pub mod account;
 pub mod agent_log;

@@ -1,5 +1,5 @@
-//! `hyperverge-e2e`: scenarios with the programs of another version, for `scripts/campaigns/released`,
-//! and the list of commands for the manual.
+//! `hyperverge-e2e` runs scenarios against released binaries for `scripts/campaigns/released`, and
+//! generates the command reference. Each `Command` variant is one task.
 
 use anyhow::Result;
 use clap::{Parser, Subcommand};
@@ -17,27 +17,27 @@ struct Arguments {
 
 #[derive(Debug, Subcommand)]
 enum Command {
-    /// Upgrade an installation of the programs in RELEASED to those of HYPERVERGE_TEST_BIN_DIR.
+    /// Upgrade an installation from the binaries in RELEASED to those in HYPERVERGE_TEST_BIN_DIR.
     Upgrade {
         released: PathBuf,
-        /// The format that these programs store.
+        /// The storage format version of the released binaries.
         #[arg(long, default_value_t = 1)]
         format: u8,
     },
-    /// Make an installation with the programs in RELEASED and write it into FOLDER.
+    /// Create an installation with the binaries in RELEASED and save it to FOLDER.
     Record {
         released: PathBuf,
         folder: PathBuf,
-        /// On the PostgreSQL of HYPERVERGE_TEST_POSTGRES_URL instead of SQLite.
+        /// Use the PostgreSQL server at HYPERVERGE_TEST_POSTGRES_URL instead of SQLite.
         #[arg(long)]
         postgres: bool,
-        /// The format that these programs store.
+        /// The storage format version of the released binaries.
         #[arg(long, default_value_t = 1)]
         format: u8,
     },
-    /// Print the subcommands and flags of the programs in FOLDER.
+    /// Print the subcommands and flags of the binaries in FOLDER.
     Flags { folder: PathBuf },
-    /// Write the commands of the programs in FOLDER into the manual.
+    /// Update the command reference from the binaries in FOLDER.
     Commands { folder: PathBuf },
 }
 
@@ -71,6 +71,7 @@ async fn record(released: &Path, folder: &Path, postgres: bool, format: u8) -> R
         ..Setup::default()
     };
     let mut bed = Bed::raise(setup).await?;
+
     installation::furnish(&bed).await?;
     let credentials = match format {
         1 => None,
@@ -82,6 +83,7 @@ async fn record(released: &Path, folder: &Path, postgres: bool, format: u8) -> R
     if format >= 3 {
         installation::furnish_format_3(&bed).await?;
     }
+
     installation::pack(&mut bed, credentials, enrollment_token, folder).await?;
     bed.finish().await
 }

@@ -1,4 +1,4 @@
-//! A database of a test's own on the PostgreSQL that `HYPERVERGE_TEST_POSTGRES_URL` names.
+//! Creates a per-test database on the PostgreSQL server at `HYPERVERGE_TEST_POSTGRES_URL`.
 
 use crate::environment::variable;
 use anyhow::{Context, Result};
@@ -6,7 +6,7 @@ use hyperverge_cli::fleet::Place;
 use sqlx::postgres::PgConnectOptions;
 use sqlx::{ConnectOptions, Connection, PgConnection};
 
-/// The database, until it is dropped.
+/// A temporary PostgreSQL database.
 #[derive(Debug)]
 pub(crate) struct ScratchDatabase {
     server: PgConnectOptions,
@@ -14,22 +14,23 @@ pub(crate) struct ScratchDatabase {
 }
 
 impl ScratchDatabase {
-    /// Makes one and has the control planes of `place` use it.
+    /// Creates a database and configures the control planes in `workspace` to use it.
     pub(crate) async fn create(place: &mut Place) -> Result<Self> {
         let url = variable("HYPERVERGE_TEST_POSTGRES_URL")?;
         let server: PgConnectOptions = url.parse().context("HYPERVERGE_TEST_POSTGRES_URL")?;
-        // The folder's name is as unique as a name has to be here.
+        // Derive the name from the temporary directory's name, which is unique enough.
         let folder = place.dir.file_name().unwrap_or_default().to_string_lossy();
         let name: String =
             folder.chars().map(|c| if c.is_ascii_alphanumeric() { c } else { '_' }).collect();
         let name = name.to_ascii_lowercase();
+
         let scratch = Self { server, name };
         scratch.execute(&format!("CREATE DATABASE {}", scratch.name)).await?;
         place.control_plane_env.push(("HYPERVERGE_DATABASE__URL".to_owned(), scratch.url()));
         Ok(scratch)
     }
 
-    /// Its URL, with the password.
+    /// Returns the database URL, including the password.
     pub(crate) fn url(&self) -> String {
         self.server.clone().database(&self.name).to_url_lossy().to_string()
     }
@@ -66,7 +67,7 @@ impl ScratchDatabase {
         Ok(PgConnection::connect_with(&options).await?)
     }
 
-    /// Drops it, whoever is still connected.
+    /// Drops the database, even if clients are still connected.
     pub(crate) async fn drop(self) -> Result<()> {
         self.execute(&format!("DROP DATABASE {} WITH (FORCE)", self.name)).await
     }
@@ -75,7 +76,7 @@ impl ScratchDatabase {
         let mut connection = PgConnection::connect_with(&self.server)
             .await
             .context("connecting to HYPERVERGE_TEST_POSTGRES_URL")?;
-        // Letters, digits and underscores, all made above.
+        // Safe because `create` restricts the database name to letters, digits and underscores.
         sqlx::query(sqlx::AssertSqlSafe(statement.to_owned())).execute(&mut connection).await?;
         Ok(connection.close().await?)
     }

@@ -1,4 +1,4 @@
-//! A real Prometheus server that scrapes what a test runs.
+//! Runs a real Prometheus server that scrapes a test's processes.
 
 use anyhow::{Context, Result, ensure};
 use hyperverge_cli::fleet::{Process, ReservedPort};
@@ -10,7 +10,7 @@ use std::time::Duration;
 const PROGRAM: &str = "/usr/bin/prometheus";
 const ANSWERS_WITHIN: Duration = Duration::from_secs(20);
 
-/// A running server. Dropped, it is killed.
+/// A running Prometheus server, which is killed on drop.
 #[derive(Debug)]
 pub struct Prometheus {
     port: ReservedPort,
@@ -18,7 +18,7 @@ pub struct Prometheus {
     folder: tempfile::TempDir,
 }
 
-/// One series of an answer.
+/// One series in a query result.
 #[derive(Debug, Clone)]
 pub struct Sample {
     pub labels: Value,
@@ -26,13 +26,14 @@ pub struct Sample {
 }
 
 impl Prometheus {
-    /// Starts it with `jobs`, the entries of `scrape_configs`, and scrapes each second.
+    /// Starts Prometheus with `jobs` as its `scrape_configs` and a one-second scrape interval.
     pub fn start(jobs: &str) -> Result<Self> {
         ensure!(Path::new(PROGRAM).exists(), "{PROGRAM} is missing; `scripts/set-up prometheus`");
         let folder = tempfile::Builder::new().prefix("hyperverge-prometheus-").tempdir()?;
         let config = folder.path().join("prometheus.yml");
         let text = format!("global: {{scrape_interval: 1s}}\nscrape_configs:\n{jobs}");
         std::fs::write(&config, text).context("writing prometheus.yml")?;
+
         let port = ReservedPort::reserve()?;
         let arguments = [
             format!("--config.file={}", config.display()),
@@ -45,12 +46,13 @@ impl Prometheus {
         Ok(Self { port, process, folder })
     }
 
-    /// Where a test can put files that the configuration names.
+    /// Returns a directory for files that the configuration refers to.
     pub fn folder(&self) -> &Path {
         self.folder.path()
     }
 
-    /// Waits until `expression` gives series that are as `wanted`. An error in it ends the wait.
+    /// Waits until the result of `expression` satisfies `predicate`. Fails immediately if the query
+    /// is invalid.
     pub async fn until(
         &self,
         expression: &str,
@@ -66,7 +68,7 @@ impl Prometheus {
         .with_context(|| self.process.last_words())
     }
 
-    /// `None` while the server starts.
+    /// Runs a query, or returns `None` if the server is still starting.
     async fn ask(&self, expression: &str) -> Result<Option<Vec<Sample>>> {
         let mut url = reqwest::Url::parse(&format!("http://{}/api/v1/query", self.port.address()))?;
         url.query_pairs_mut().append_pair("query", expression);
@@ -74,6 +76,7 @@ impl Prometheus {
         if answer.status().as_u16() == 503 {
             return Ok(None);
         }
+
         let answer: Value = answer.json().await?;
         ensure!(answer["status"] == "success", "`{expression}`: {}", answer["error"]);
         let series = answer["data"]["result"].as_array().context("no result")?;
@@ -84,7 +87,7 @@ impl Prometheus {
         series.iter().map(sample).collect::<Result<_>>().map(Some)
     }
 
-    /// Ends the server.
+    /// Stops the server.
     pub async fn stop(self) -> Result<()> {
         self.process.terminate().await.map(drop)
     }

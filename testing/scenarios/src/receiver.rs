@@ -1,4 +1,5 @@
-//! The receivers (`python/receiver.py`) and what arrived at them.
+//! Runs the email and webhook receivers in `python/receiver.py` and reads the messages they
+//! receive.
 
 use crate::environment;
 use anyhow::{Context, Result, bail};
@@ -13,7 +14,7 @@ use std::time::Duration;
 const SCRIPT: &str = concat!(env!("CARGO_MANIFEST_DIR"), "/python/receiver.py");
 const LISTENS_WITHIN: Duration = Duration::from_secs(20);
 
-/// The running receivers.
+/// A running process that receives emails and webhooks.
 #[derive(Debug)]
 pub struct Receiver {
     folder: PathBuf,
@@ -27,7 +28,7 @@ struct Ports {
     webhook: u16,
 }
 
-/// Something that arrived.
+/// A received webhook or email.
 #[derive(Debug, Clone, Deserialize)]
 #[serde(tag = "via", rename_all = "snake_case")]
 pub enum Arrival {
@@ -35,63 +36,64 @@ pub enum Arrival {
     Email(Email),
 }
 
-/// A webhook request.
+/// A received webhook request.
 #[derive(Debug, Clone, Deserialize)]
 pub struct Webhook {
     pub channel: String,
-    /// Whether the published library found the signature good.
+    /// Whether the third-party webhook library accepted the signature.
     pub verified: bool,
     pub error: Option<String>,
-    /// Names in lower case.
+    /// Request headers, with lowercase names.
     pub headers: BTreeMap<String, String>,
     pub body: Value,
 }
 
-/// A mail message.
+/// A received email.
 #[derive(Debug, Clone, Deserialize)]
 pub struct Email {
     pub envelope_from: String,
     pub envelope_to: Vec<String>,
-    /// Names in lower case, values decoded.
+    /// Message headers, with lowercase names and decoded values.
     pub headers: BTreeMap<String, String>,
     pub text: String,
-    /// What Python's parser finds wrong with it.
+    /// Defects reported by Python's email parser.
     pub defects: Vec<String>,
 }
 
 impl Webhook {
-    /// `opened`, `widened` or `resolved`.
+    /// Returns the notification kind: `opened`, `widened` or `resolved`.
     pub fn kind(&self) -> &str {
         let kind = self.body["type"].as_str().unwrap_or_default();
         kind.strip_prefix("incident.").unwrap_or(kind)
     }
 
-    /// The incident it tells of.
+    /// Returns the ID of the incident that the webhook is about.
     pub fn incident(&self) -> &str {
         self.body["data"]["incident_id"].as_str().unwrap_or_default()
     }
 }
 
 impl Email {
-    /// Its subject.
+    /// Returns the subject line.
     pub fn subject(&self) -> &str {
         self.headers.get("subject").map_or("", String::as_str)
     }
 
-    /// `opened` or `resolved`, by the word its subject begins with.
+    /// Returns `opened` or `resolved`, based on the subject's prefix.
     pub fn kind(&self) -> &str {
         if self.subject().starts_with("[RESOLVED]") { "resolved" } else { "opened" }
     }
 }
 
 impl Receiver {
-    /// Starts the receivers; they write into `folder`.
+    /// Starts the receivers, which store their files in `dir`.
     pub async fn start(folder: &Path) -> Result<Self> {
         std::fs::create_dir_all(folder).with_context(|| format!("making {}", folder.display()))?;
         let python = environment::python()?;
         let folder_text = folder.display().to_string();
         let log = folder.join("receiver.log");
         let mut process = Process::start("receiver", &python, &[SCRIPT, &folder_text], &[], &log)?;
+
         let file = folder.join("ports.json");
         let ports = until("the receivers listen", LISTENS_WITHIN, async || {
             if let Some(status) = process.ended()? {
@@ -106,54 +108,54 @@ impl Receiver {
         Ok(Self { folder: folder.to_owned(), ports, process })
     }
 
-    /// `host:port` of the mail server.
+    /// Returns the SMTP server's address as `host:port`.
     pub fn smtp(&self) -> String {
         format!("127.0.0.1:{}", self.ports.smtp)
     }
 
-    /// Where the channel `name` posts.
+    /// Returns the webhook URL for the channel `name`.
     pub fn webhook_url(&self, name: &str) -> String {
         format!("http://127.0.0.1:{}/hook/{name}", self.ports.webhook)
     }
 
-    /// What the receiver checks signatures of the channel `name` with.
+    /// Returns the path to the secret used to verify signatures for the channel `name`.
     pub fn secret_file(&self, name: &str) -> PathBuf {
         self.folder.join(format!("{name}.secret"))
     }
 
-    /// Tells the receiver what the channel `name` signs with.
+    /// Sets the secret used to verify signatures for the channel `name`.
     pub fn set_secret(&self, name: &str, secret: &str) -> Result<()> {
         std::fs::write(self.secret_file(name), secret)
             .with_context(|| format!("writing the secret of {name}"))
     }
 
-    /// What the channel `name` signs with.
+    /// Returns the signing secret of the channel `name`.
     pub fn secret(&self, name: &str) -> Result<String> {
         std::fs::read_to_string(self.folder.join(format!("{name}.secret")))
             .with_context(|| format!("reading the secret of {name}"))
     }
 
-    /// Answers the channel `name` with 410: its receiver is gone for good.
+    /// Makes the receiver respond to the channel `name` with HTTP 410 Gone.
     pub fn set_gone(&self, name: &str) -> Result<()> {
         std::fs::write(self.folder.join(format!("{name}.gone")), "")
             .with_context(|| format!("retiring {name}"))
     }
 
-    /// Has answers come this long after what they answer was taken.
+    /// Sets the delay between recording a message and responding to it.
     pub fn set_delay(&self, delay: Duration) -> Result<()> {
         std::fs::write(self.folder.join("delay"), delay.as_secs_f64().to_string())
             .context("writing the receivers' delay")
     }
 
-    /// Everything that arrived so far.
+    /// Returns all messages received so far.
     pub fn arrivals(&self) -> Result<Vec<Arrival>> {
         let text = std::fs::read_to_string(self.folder.join("arrived.jsonl")).unwrap_or_default();
-        // A line without its end is still being written.
+        // Ignore an unterminated last line, which is still being written.
         let whole = text.rfind('\n').map_or("", |end| &text[..end]);
         whole.lines().map(|line| Ok(serde_json::from_str(line)?)).collect()
     }
 
-    /// The webhooks that arrived so far. One that does not verify is an error.
+    /// Returns the webhooks received so far, or an error if any has an invalid signature.
     pub fn webhooks(&self) -> Result<Vec<Webhook>> {
         let mut webhooks = Vec::new();
         for arrival in self.arrivals()? {
@@ -166,7 +168,7 @@ impl Receiver {
         Ok(webhooks)
     }
 
-    /// The mail that arrived so far.
+    /// Returns the emails received so far.
     pub fn emails(&self) -> Result<Vec<Email>> {
         let email = |arrival| match arrival {
             Arrival::Email(email) => Some(email),
@@ -175,7 +177,7 @@ impl Receiver {
         Ok(self.arrivals()?.into_iter().filter_map(email).collect())
     }
 
-    /// Ends the receivers.
+    /// Stops the receivers.
     pub async fn stop(self) -> Result<()> {
         self.process.terminate().await.map(drop)
     }

@@ -1,10 +1,11 @@
-//! Looks for a text in every file of a folder, as somebody would who found a disk.
+//! Searches a directory's files for a string, to check what could be read from a lost disk.
 
 use anyhow::{Context, Result};
 use std::fs;
 use std::path::{Path, PathBuf};
 
-/// How many files there are in `folder` and below it, and which contain `text`.
+/// Searches `dir` recursively. Returns the number of files searched and the paths of those
+/// containing `text`.
 pub fn files_with(folder: &Path, text: &str) -> Result<(usize, Vec<PathBuf>)> {
     let (mut files, mut found) = (0, Vec::new());
     let entries = fs::read_dir(folder).with_context(|| folder.display().to_string())?;
@@ -16,7 +17,7 @@ pub fn files_with(folder: &Path, text: &str) -> Result<(usize, Vec<PathBuf>)> {
             found.extend(inner);
             continue;
         }
-        // A temporary file may be gone already.
+        // Skip unreadable files, because a temporary file may already have been deleted.
         let Ok(content) = fs::read(&path) else { continue };
         files += 1;
         if String::from_utf8_lossy(&content).contains(text) {

@@ -1,5 +1,5 @@
-//! HyperVerge as the four services of the system before it: `api`, `scheduler`, `notifier` and an
-//! agent. One environment with that system's variables configures all of them.
+//! Runs HyperVerge as the four services of its predecessor: `api`, `scheduler`, `notifier` and an
+//! agent. They all share one environment that uses the predecessor's variables.
 
 use crate::environment;
 use crate::postgres::ScratchDatabase;
@@ -11,20 +11,21 @@ use tempfile::TempDir;
 
 const READY_WITHIN: Duration = Duration::from_secs(30);
 
-/// What runs. Dropped, it is killed.
+/// The running services, which are killed on drop.
 #[derive(Debug)]
 pub struct Services {
     place: Place,
     control_plane: Vec<Process>,
     agent: Option<Agent>,
-    /// In the order of [`SERVICES`].
+    /// Each service's port, in the same order as [`SERVICES`].
     ports: Vec<ReservedPort>,
     _link: ReservedPort,
     database: Option<ScratchDatabase>,
     _folder: TempDir,
 }
 
-/// Each service with the variable of its port. The API takes the agents' connections too.
+/// Each service's roles and the environment variable for its port. The API service also accepts
+/// agent connections.
 const SERVICES: [(&str, &str); 4] = [
     ("api,gateway", "PORT"),
     ("scheduler", "SCHEDULER_PORT"),
@@ -33,7 +34,7 @@ const SERVICES: [(&str, &str); 4] = [
 ];
 
 impl Services {
-    /// Starts the three that make up the control plane.
+    /// Starts the three control plane services.
     pub async fn start() -> Result<Self> {
         rustls::crypto::ring::default_provider().install_default().ok();
         let folder = tempfile::Builder::new().prefix("hyperverge-services-").tempdir()?;
@@ -41,6 +42,7 @@ impl Services {
         let database = ScratchDatabase::create(&mut place).await?;
         let ports = SERVICES.iter().map(|_| ReservedPort::reserve()).collect::<Result<Vec<_>>>()?;
         let link = ReservedPort::reserve()?;
+
         let mut shared = vec![
             ("DATABASE_URL".to_owned(), database.url()),
             ("JWT_SECRET".to_owned(), "a secret text of more than 32 characters".to_owned()),
@@ -50,7 +52,8 @@ impl Services {
             shared.push(((*variable).to_owned(), port.number().to_string()));
         }
         place.agent_env = shared.clone();
-        // What that system did not have.
+
+        // These settings have no equivalent in the predecessor.
         let keys = folder.path().join("keys").display().to_string();
         for (name, value) in [
             ("HYPERVERGE_KEYS__DIR", keys),
@@ -60,6 +63,7 @@ impl Services {
             shared.push((name.to_owned(), value));
         }
         place.control_plane_env = shared;
+
         let (database, control_plane) = (Some(database), Vec::new());
         let mut services = Self {
             place,
@@ -70,7 +74,8 @@ impl Services {
             database,
             _folder: folder,
         };
-        // The scheduler makes the keys of a new installation.
+
+        // Start the scheduler first, because it generates a new installation's keys.
         for place in [1, 0, 2] {
             services.start_one(place, SERVICES[place].0).await?;
         }
@@ -82,6 +87,7 @@ impl Services {
         let arguments = ["serve", "--roles", roles];
         let (program, env) = (&self.place.binaries.control_plane, &self.place.control_plane_env);
         let mut process = Process::start(roles, program, &arguments, env, &log)?;
+
         let url = format!("{}/ready", self.url(place));
         until(&format!("{roles} is ready"), READY_WITHIN, async || {
             if let Some(status) = process.ended()? {
@@ -106,22 +112,23 @@ impl Services {
         Ok(())
     }
 
-    /// Where a service answers: the API, the scheduler, the notifier, the agent.
+    /// Returns the base URL of a service. The indices are in the order API, scheduler, notifier,
+    /// agent.
     pub fn url(&self, place: usize) -> String {
         format!("http://{}", self.ports[place].address())
     }
 
-    /// All of them, without `http://`.
+    /// Returns the `host:port` address of every service.
     pub fn addresses(&self) -> Vec<String> {
         self.ports.iter().map(ReservedPort::address).collect()
     }
 
-    /// Takes the database away, whoever uses it.
+    /// Drops the database, even if the services are still using it.
     pub async fn drop_database(&mut self) -> Result<()> {
         self.database.take().context("it is gone already")?.drop().await
     }
 
-    /// Stops everything in good order.
+    /// Shuts down all services gracefully.
     pub async fn finish(mut self) -> Result<()> {
         if let Some(mut agent) = self.agent.take() {
             ensure!(agent.terminate().await?, "the agent had to be killed");

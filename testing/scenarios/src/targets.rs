@@ -1,4 +1,5 @@
-//! Small targets for monitors of the kinds `tcp`, `dns`, `tls` and `ntp`. Each one answers until the process ends.
+//! Minimal targets for `tcp`, `dns`, `tls` and `ntp` monitors. Each server runs until the process
+//! exits.
 
 use crate::clock;
 use anyhow::{Context, Result};
@@ -9,20 +10,20 @@ use std::net::{IpAddr, Ipv4Addr, SocketAddr, TcpListener, TcpStream, UdpSocket};
 use std::sync::Arc;
 use std::time::Duration;
 
-/// Greets everybody who connects.
+/// Starts a TCP server that sends a greeting to every client.
 pub fn greeting(ip: IpAddr) -> Result<SocketAddr> {
     let listener = TcpListener::bind((ip, 0))?;
     let address = listener.local_addr()?;
     std::thread::spawn(move || {
         while let Ok((mut stream, _)) = listener.accept() {
-            // The client may have left already.
+            // Ignore errors, because the client may already have disconnected.
             drop(stream.write_all(b"hello, who is there?\r\n"));
         }
     });
     Ok(address)
 }
 
-/// Answers every HTTP request with status 500 and the request itself, as debug pages do.
+/// Starts an HTTP server that returns status 500 and echoes the request, like a debug page.
 pub fn echo(ip: IpAddr) -> Result<SocketAddr> {
     replying(ip, |request| {
         let head = "HTTP/1.1 500 Internal Server Error\r\nConnection: close\r\nContent-Length: ";
@@ -30,13 +31,14 @@ pub fn echo(ip: IpAddr) -> Result<SocketAddr> {
     })
 }
 
-/// Reads what each client sends, answers with `reply`, and closes the connection.
+/// Starts a TCP server that reads a request, responds with the output of `reply` and closes the
+/// connection.
 pub fn replying(ip: IpAddr, reply: fn(&str) -> String) -> Result<SocketAddr> {
     let listener = TcpListener::bind((ip, 0))?;
     let address = listener.local_addr()?;
     std::thread::spawn(move || {
         while let Ok((stream, _)) = listener.accept() {
-            // The client may have left already.
+            // Ignore errors, because the client may already have disconnected.
             std::thread::spawn(move || drop(answer_once(stream, reply)));
         }
     });
@@ -44,9 +46,9 @@ pub fn replying(ip: IpAddr, reply: fn(&str) -> String) -> Result<SocketAddr> {
 }
 
 fn answer_once(mut stream: TcpStream, reply: fn(&str) -> String) -> std::io::Result<()> {
-    /// After a pause this long the request is complete.
+    /// The request is considered complete once the client has been idle for this long.
     const PAUSE: Duration = Duration::from_millis(100);
-    // A busy client may pause for longer before its first byte.
+    // Wait for the first byte without a timeout, because a busy client may be slow to start.
     stream.peek(&mut [0])?;
     stream.set_read_timeout(Some(PAUSE))?;
     let (mut request, mut buffer) = (Vec::new(), [0; 4_096]);
@@ -56,7 +58,7 @@ fn answer_once(mut stream: TcpStream, reply: fn(&str) -> String) -> std::io::Res
     stream.write_all(reply(&String::from_utf8_lossy(&request)).as_bytes())
 }
 
-/// Sends every datagram back.
+/// Starts a UDP echo server.
 pub fn datagram_echo(ip: IpAddr) -> Result<SocketAddr> {
     let socket = UdpSocket::bind((ip, 0))?;
     let address = socket.local_addr()?;
@@ -69,12 +71,12 @@ pub fn datagram_echo(ip: IpAddr) -> Result<SocketAddr> {
     Ok(address)
 }
 
-/// Answers every question with the address 192.0.2.7.
+/// Starts a DNS server that resolves every name to 192.0.2.7.
 pub fn name_server(ip: IpAddr) -> Result<SocketAddr> {
     name_server_with(ip, |_| vec![Ipv4Addr::new(192, 0, 2, 7)])
 }
 
-/// Answers everybody with the addresses that `choose` has for them.
+/// Starts a DNS server that responds with the addresses that `choose` returns for each client.
 pub fn name_server_with(
     ip: IpAddr,
     mut choose: impl FnMut(SocketAddr) -> Vec<Ipv4Addr> + Send + 'static,
@@ -91,26 +93,28 @@ pub fn name_server_with(
     Ok(address)
 }
 
-/// The question as it came (RFC 1035, section 4), marked as an answer, and A records.
+/// Builds a DNS response with the query's question and one A record per address (RFC 1035, section
+/// 4).
 fn answer(query: &[u8], addresses: &[Ipv4Addr]) -> Option<Vec<u8>> {
     const HEAD: usize = 12;
     let name_length = query.get(HEAD..)?.iter().position(|byte| *byte == 0)? + 1;
     let question = query.get(HEAD..HEAD + name_length + 4)?;
+
     let mut answer = query.get(..2)?.to_vec();
-    // Answer with authority, recursion as asked; one question.
+    // Header: authoritative response, recursion desired as in the query, one question.
     answer.extend([0x84 | (query[2] & 1), 0, 0, 1, 0, addresses.len() as u8, 0, 0, 0, 0]);
     answer.extend(question);
     for address in addresses {
-        // The name by a pointer to the question; type A, class IN, 300 s, four bytes.
+        // Answer: pointer to the question's name, type A, class IN, 300-second TTL, length 4.
         answer.extend([0xc0, HEAD as u8, 0, 1, 0, 1, 0, 0, 1, 44, 0, 4]);
         answer.extend(address.octets());
     }
     Some(answer)
 }
 
-/// Tells the time in NTP, as a server with a reference clock does.
+/// Starts an NTP server that claims to have a reference clock.
 pub fn time_server(ip: IpAddr) -> Result<SocketAddr> {
-    /// Seconds from 1900, where the time of NTP begins, to 1970.
+    /// Seconds between the NTP epoch (1900) and the Unix epoch (1970).
     const UNIX_EPOCH_S: i64 = 2_208_988_800;
     let socket = UdpSocket::bind((ip, 0))?;
     let address = socket.local_addr()?;
@@ -121,7 +125,8 @@ pub fn time_server(ip: IpAddr) -> Result<SocketAddr> {
             let seconds = (now.as_second() + UNIX_EPOCH_S) as u32;
             let fraction = ((i64::from(now.subsec_nanosecond()) << 32) / 1_000_000_000) as u32;
             let time = [seconds.to_be_bytes(), fraction.to_be_bytes()].concat();
-            // Version 4 from a server, stratum 1; then the origin, and when it came and left.
+            // A version 4, stratum 1 server header, followed by the origin, receive and transmit
+            // timestamps.
             let head = [&[0x24, 1, 0, 0][..], &[0; 8], b"GPS\0", &[0; 8]].concat();
             let answer = [&head[..], &question[40..], &time, &time].concat();
             drop(socket.send_to(&answer, from));
@@ -130,7 +135,7 @@ pub fn time_server(ip: IpAddr) -> Result<SocketAddr> {
     Ok(address)
 }
 
-/// Shakes hands by TLS as `name`, and answers the certificate (PEM) to trust.
+/// Starts a TLS server for `name`. Returns its address and the PEM certificate to trust.
 pub fn tls(ip: IpAddr, name: &str) -> Result<(SocketAddr, String)> {
     let made = rcgen::generate_simple_self_signed(vec![name.to_owned()])?;
     let key = PrivateKeyDer::Pkcs8(PrivatePkcs8KeyDer::from(made.signing_key.serialize_der()));
@@ -139,12 +144,13 @@ pub fn tls(ip: IpAddr, name: &str) -> Result<(SocketAddr, String)> {
         .with_single_cert(vec![made.cert.der().clone()], key)
         .context("a certificate and its key")?;
     let config = Arc::new(config);
+
     let listener = TcpListener::bind((ip, 0))?;
     let address = listener.local_addr()?;
     std::thread::spawn(move || {
         while let Ok((mut stream, _)) = listener.accept() {
             let Ok(mut connection) = ServerConnection::new(Arc::clone(&config)) else { continue };
-            // The client decides how the handshake ends.
+            // Drive the handshake until the client completes or aborts it.
             while connection.is_handshaking() && connection.complete_io(&mut stream).is_ok() {}
         }
     });

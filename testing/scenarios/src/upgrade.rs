@@ -1,4 +1,4 @@
-//! Upgrades a running installation: first its control plane, later its agents.
+//! Tests upgrading a running installation: first the control plane, and then the agents.
 
 use crate::database::Database;
 use crate::installation::{self, API_ONLY, OUTAGE, REGIONS, SETTINGS, TARGETS};
@@ -13,17 +13,19 @@ use std::path::{Path, PathBuf};
 use std::time::Duration;
 
 const WITHIN: Duration = Duration::from_secs(60);
-/// How long agents must go on reporting after each step.
+/// How long agents must keep reporting after each upgrade step.
 const GO_ON: Duration = Duration::from_secs(20);
 const GO_ON_WITHIN: Duration = Duration::from_secs(90);
-/// How long agents have no control plane, at least.
+/// Minimum time that the control plane is unavailable to agents.
 const AWAY: Duration = Duration::from_secs(15);
 
-/// The subject and the state of each incident, by its id.
+/// The subject and state of each incident, keyed by incident ID.
 type States = BTreeMap<String, String>;
 
-/// Makes an installation with the programs in `released`, which store `format`, and replaces them by the programs
-/// under test. Fails when anything is lost or different, or when the upgrade itself causes an incident.
+/// Creates an installation with the binaries in `released_dir`, which use the storage format
+/// `format`, and upgrades it to the binaries under test.
+///
+/// Fails if any data is lost or changed, or if the upgrade causes an incident.
 pub async fn upgrade(released: &Path, format: u8) -> Result<()> {
     let setup = Setup {
         regions: REGIONS.to_vec(),
@@ -68,23 +70,27 @@ pub async fn upgrade(released: &Path, format: u8) -> Result<()> {
     bed.finish().await
 }
 
-/// Returns the incidents as they were before.
+/// Upgrades the control plane and returns the incident states from before the upgrade.
 async fn replace_control_plane(bed: &mut Bed, program: PathBuf) -> Result<States> {
     bed.control_plane.terminate().await?;
     let (away, away_since) = (clock::monotonic(), clock::timestamp());
-    // Without agents and periodic tasks, both versions must answer the same.
+
+    // Run only the API, so that agents and periodic tasks can't change the responses between
+    // versions.
     bed.control_plane.set_roles(Some(API_ONLY));
     bed.control_plane.start().await?;
     let recorded = answers::record(&bed.client, &away_since).await?;
     let incidents = states(bed).await?;
     bed.control_plane.terminate().await?;
+
     bed.control_plane.replace_program(program);
     bed.control_plane.start().await?;
     let different = answers::differences(&bed.client, &recorded).await?;
     ensure!(different.is_empty(), "today's API answers differ:\n{}", different.join("\n"));
     say(&format!("today's control plane gives the same {} answers", recorded.len()));
     bed.control_plane.terminate().await?;
-    // Not a wait for something: the absence itself.
+
+    // This sleep is the outage itself, so there is no condition to wait for.
     tokio::time::sleep(AWAY.saturating_sub(away.elapsed())).await;
     bed.control_plane.set_roles(None);
     bed.control_plane.start().await?;
@@ -92,7 +98,8 @@ async fn replace_control_plane(bed: &mut Bed, program: PathBuf) -> Result<States
     Ok(incidents)
 }
 
-/// Agents go on reporting, no slot is lost, and everything that was ever acknowledged is stored once.
+/// Checks that agents keep reporting, no slot is lost, and every acknowledged result is stored
+/// exactly once.
 async fn check_results(bed: &Bed, database: &Database, who: &str) -> Result<()> {
     let monitor = bed.id_of("monitors", OUTAGE).await?;
     bed.until_reported_for(&monitor, &REGIONS, GO_ON, GO_ON_WITHIN).await?;
@@ -111,10 +118,12 @@ async fn live_through_an_outage(bed: &Bed) -> Result<()> {
     let open = |incident: &Incident| incident.verdict == "down" && incident.state == "open";
     let incident = bed.until_incident(&monitor, "it is down", WITHIN, open).await?;
     bed.until_told(&incident.id.to_string(), &["opened"], WITHIN).await?;
+
     bed.target.set(Switch::Good);
     let resolved = |incident: &Incident| incident.state == "resolved";
     bed.until_incident(&monitor, "it is resolved", WITHIN, resolved).await?;
-    // This can be the sixth mail within five minutes, which waits a minute for a summary.
+    // Allow extra time: this may be the sixth email in five minutes, which is held for a minute and
+    // sent as a summary.
     bed.until_told(&incident.id.to_string(), &["opened", "resolved"], 2 * WITHIN).await?;
     say("an outage after the upgrade: one incident, notified by webhook and by mail");
     Ok(())
@@ -125,7 +134,7 @@ async fn states(bed: &Bed) -> Result<States> {
     Ok(bed.client.incidents().await?.into_iter().map(state).collect())
 }
 
-/// No incident opens, ends or loses its acknowledgement.
+/// Checks that no incident has opened, resolved or lost its acknowledgement.
 async fn ensure_same_incidents(bed: &Bed, before: &States) -> Result<()> {
     let after = states(bed).await?;
     ensure!(after == *before, "the upgrade changed the incidents from {before:#?} to {after:#?}");

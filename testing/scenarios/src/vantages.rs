@@ -1,6 +1,8 @@
-//! Shows some agents another world, as split DNS and half-renewed servers do.
+//! Gives selected agents a different view of a target, as split-horizon DNS or a partial server
+//! update would.
 //!
-//! All agents of a test have one address. The process that owns a socket shows which agent it is.
+//! All agents in a test share one IP address, so an agent is identified by the process that owns
+//! its socket.
 
 use anyhow::{Context, Result};
 use hyperverge_cli::fleet::ReservedPort;
@@ -12,7 +14,7 @@ use std::process::{Child, Command, Stdio};
 use std::sync::Arc;
 use std::sync::atomic::{AtomicBool, Ordering};
 
-/// Agents that see something else than the others.
+/// The agents that get a different view of the targets.
 #[derive(Debug, Clone)]
 pub struct Others {
     processes: Arc<[u32]>,
@@ -20,21 +22,22 @@ pub struct Others {
 }
 
 impl Others {
-    /// The agents that run as these processes.
+    /// Selects the agents with the given process IDs.
     pub fn new(processes: Vec<u32>) -> Self {
         Self { processes: processes.into(), are_apart: Arc::new(AtomicBool::new(true)) }
     }
 
-    /// From now on all see the same.
+    /// Gives all agents the same view from now on.
     pub fn join(&self) {
         self.are_apart.store(false, Ordering::SeqCst);
     }
 
-    /// Whether one of them has the socket of this `port`; `table` is `tcp` or `udp`.
+    /// Returns `true` if a divergent agent owns the socket bound to `port`. `protocol` is `tcp` or
+    /// `udp`.
     pub fn have(&self, table: &str, port: u16) -> bool {
         let port = format!(":{port:04X}");
         let sockets = std::fs::read_to_string(format!("/proc/net/{table}")).unwrap_or_default();
-        // After many connections, the table has tens of thousands of lines. Most are never split.
+        // Filter before splitting, because the table can have tens of thousands of lines.
         let inodes = sockets.lines().filter(|line| line.contains(&port)).filter_map(|line| {
             let fields: Vec<&str> = line.split_whitespace().collect();
             fields.get(1).filter(|local| local.ends_with(&port))?;
@@ -52,17 +55,19 @@ fn holds(process: u32, inodes: &[String]) -> bool {
     links.any(|link| inodes.iter().any(|inode| link == Path::new(inode)))
 }
 
-/// Hands connections on: those of `others` to the second address, everybody else's to the first.
+/// Starts a TCP proxy that forwards the `divergent` agents to the second address, and all other
+/// clients to the first.
 pub fn relay(others: Others, [first, second]: [SocketAddr; 2]) -> Result<SocketAddr> {
     let listener = TcpListener::bind((Ipv4Addr::LOCALHOST, 0))?;
     let address = listener.local_addr()?;
     std::thread::spawn(move || {
         while let Ok((client, from)) = listener.accept() {
             let others = others.clone();
-            // A slow look-up must not delay the next connections, or all of them would time out.
+            // Look up the client on its own thread, because a slow lookup would make later
+            // connections time out.
             std::thread::spawn(move || {
                 let to = if others.have("tcp", from.port()) { second } else { first };
-                // Either side may hang up whenever it likes.
+                // Ignore errors, because either side may disconnect at any time.
                 drop(hand_on(client, to));
             });
         }
@@ -81,23 +86,25 @@ fn hand_on(client: TcpStream, to: SocketAddr) -> std::io::Result<()> {
     client.shutdown(Shutdown::Write)
 }
 
-/// Two servers of one site: the first speaks HTTP/2, the second has another certificate and HTTP/1.1 alone.
+/// Two servers for the same site. The first supports HTTP/2, while the second has a different
+/// certificate and only supports HTTP/1.1.
 #[derive(Debug)]
 pub struct Site {
     nginx: Child,
     _ports: [ReservedPort; 2],
-    /// Where they listen.
+    /// The addresses of the two servers.
     pub addresses: [SocketAddr; 2],
-    /// Both certificates, PEM.
+    /// Both servers' certificates, in PEM format.
     pub trusted: String,
 }
 
 impl Site {
-    /// Starts nginx with its files in `folder`.
+    /// Starts nginx with its files in `dir`.
     pub fn start(folder: &Path, ip: IpAddr) -> Result<Self> {
         std::fs::create_dir_all(folder)?;
         let ports = [ReservedPort::reserve()?, ReservedPort::reserve()?];
         let addresses = ports.each_ref().map(|port| SocketAddr::new(ip, port.number()));
+
         let mut trusted = String::new();
         for name in ["new", "old"] {
             let CertifiedKey { cert, signing_key } = generate_simple_self_signed([ip.to_string()])?;
@@ -105,6 +112,7 @@ impl Site {
             std::fs::write(folder.join(format!("{name}.key")), signing_key.serialize_pem())?;
             trusted += &cert.pem();
         }
+
         let [new, old] = addresses;
         let config = format!(
             "daemon off; master_process off; pid nginx.pid; error_log stderr;
@@ -124,6 +132,7 @@ impl Site {
             }}"
         );
         std::fs::write(folder.join("nginx.conf"), config)?;
+
         let mut nginx = Command::new("nginx");
         nginx.arg("-p").arg(folder).args(["-c", "nginx.conf", "-e", "stderr"]);
         let nginx = nginx.stderr(Stdio::null()).spawn().context("starting nginx")?;

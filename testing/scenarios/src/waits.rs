@@ -1,4 +1,4 @@
-//! What tests wait for, in their own words.
+//! Helpers that wait for monitors, incidents and notifications to reach an expected state.
 
 use crate::bed::{Bed, RECIPIENT, WEBHOOK_CHANNEL};
 use anyhow::{Result, ensure};
@@ -9,7 +9,7 @@ use std::collections::BTreeMap;
 use std::time::Duration;
 
 impl Bed {
-    /// Waits until what the regions see of `monitor` is as wanted.
+    /// Waits until the monitor's region states satisfy `predicate`.
     pub async fn until_regions(
         &self,
         monitor: &str,
@@ -25,7 +25,7 @@ impl Bed {
         .await
     }
 
-    /// Waits until all of `regions` see `monitor` up, and so does the verdict.
+    /// Waits until the monitor's verdict is up, and it is up in all `region_count` regions.
     pub async fn until_up(&self, monitor: &str, regions: usize, within: Duration) -> Result<()> {
         self.until_regions(monitor, "every region is up", within, |seen| {
             let up = |item: &hyperverge_cli::client::RegionState| {
@@ -37,8 +37,8 @@ impl Bed {
         .map(drop)
     }
 
-    /// Waits until each of `regions` has gone on reporting for `span`: its newest result
-    /// started that much later than the one that was its newest at the first look.
+    /// Waits until each of `regions` has reported for a further `duration`, measured by the start
+    /// time of its latest result.
     pub async fn until_reported_for(
         &self,
         monitor: &str,
@@ -69,13 +69,13 @@ impl Bed {
         .await
     }
 
-    /// Every incident of `monitor`, newest first.
+    /// Returns all incidents for `monitor`, latest first.
     pub async fn incidents_of(&self, monitor: &str) -> Result<Vec<Incident>> {
         let incidents = self.client.incidents().await?;
         Ok(incidents.into_iter().filter(|incident| incident.subject.id == monitor).collect())
     }
 
-    /// Waits until the newest incident of `monitor` is as wanted.
+    /// Waits until the monitor's latest incident satisfies `predicate`.
     pub async fn until_incident(
         &self,
         monitor: &str,
@@ -94,8 +94,8 @@ impl Bed {
         .await
     }
 
-    /// Waits until webhook and mail have each told exactly `kinds` about
-    /// `incident`, in this order and each once. Anything else is an error at once.
+    /// Waits until the webhook and email channels have each received exactly `kinds` for
+    /// `incident`, in order. Fails immediately on any other notification.
     pub async fn until_told(&self, incident: &str, kinds: &[&str], within: Duration) -> Result<()> {
         let what = format!("webhook and mail have told {kinds:?}");
         until(&what, within, async || {
@@ -113,7 +113,8 @@ impl Bed {
         .await
     }
 
-    /// What was told about `incident`: by webhook, and by mail to [`RECIPIENT`].
+    /// Returns the kinds of notification received for `incident`: first by webhook, and then by
+    /// email to [`RECIPIENT`].
     pub fn told(&self, incident: &str) -> Result<[Vec<String>; 2]> {
         let webhooks = self.receiver()?.webhooks()?;
         let webhooks = webhooks

@@ -1,7 +1,8 @@
-//! `cargo xtask <command>`: what the repository asks of itself.
+//! Repository checks, run with `cargo xtask <command>`.
 //!
-//! `tidy` reads the tree and says which of its rules are broken. A new command is
-//! a module and an arm in [`main`]; a new rule is a file under `tidy/`.
+//! The `tidy` command checks the source tree against the project's conventions. Start with
+//! `tidy/mod.rs`, which lists the rules. To add a command, add a module and a match arm in
+//! [`main`]. To add a rule, add a file to `tidy/`.
 
 #![expect(
     clippy::print_stdout,

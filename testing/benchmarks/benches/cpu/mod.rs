@@ -1,17 +1,17 @@
-//! CPU time of the thread that asks.
+//! Helpers for measuring the current thread's CPU time.
 
 use rustix::time::{ClockId, clock_gettime};
 use std::time::Duration;
 use tokio::runtime::{Builder, Runtime};
 
-/// CPU time of the calling thread, kernel included.
+/// Returns the calling thread's CPU time, including time in the kernel.
 pub(crate) fn thread_time() -> Duration {
     let time = clock_gettime(ClockId::ThreadCPUTime);
     let (secs, nanos) = (u64::try_from(time.tv_sec), u32::try_from(time.tv_nsec));
     Duration::new(secs.unwrap_or_default(), nanos.unwrap_or_default())
 }
 
-/// A runtime that works on the thread that calls it.
+/// Creates a runtime that runs all tasks on the calling thread.
 pub(crate) fn runtime() -> Runtime {
     Builder::new_current_thread().enable_all().build().expect("a runtime")
 }

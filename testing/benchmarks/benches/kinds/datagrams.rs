@@ -1,10 +1,10 @@
-//! Kinds that ask once over UDP.
+//! Benchmark cases for checks that send a single UDP request.
 
 use super::Case;
 use serde_json::json;
 use std::net::{SocketAddr, UdpSocket};
 
-/// `example.com`, type A.
+/// A DNS query for the A record of `example.com`.
 const NAME: &[u8] = b"\x12\x34\x01\0\0\x01\0\0\0\0\0\0\x07example\x03com\0\0\x01\0\x01";
 
 pub(crate) fn cases() -> Vec<Case> {
@@ -15,7 +15,7 @@ pub(crate) fn cases() -> Vec<Case> {
         Case::new("ntp", serve(time), json!({}), |to| ask(to, &[0x23; 48])),
         Case::new("udp", serve(<[u8]>::to_vec), udp, |to| ask(to, b"hello")),
     ];
-    // The server answers from the first address, whichever was asked.
+    // Use only one address, because the server always replies from the first loopback address.
     cases.map(|case| Case { addresses: 1, ..case }).into()
 }
 
@@ -38,14 +38,14 @@ fn serve(reply: fn(&[u8]) -> Vec<u8>) -> u16 {
     port
 }
 
-/// The question, and one address for it.
+/// Builds a DNS response that repeats the question and contains one A record.
 fn answer(query: &[u8]) -> Vec<u8> {
     let end = 12 + query[12..].iter().position(|byte| *byte == 0).expect("a name") + 5;
     let head = [&query[..2], b"\x85\0\0\x01\0\x01\0\0\0\0"].concat();
     [&head, &query[12..end], b"\xc0\x0c\0\x01\0\x01\0\0\x01\x2c\0\x04\xc0\0\x02\x07"].concat()
 }
 
-/// Any time will do.
+/// Builds an NTP response with an arbitrary time.
 fn time(question: &[u8]) -> Vec<u8> {
     let head = [&[0x24, 1, 0, 0][..], &[0; 8], b"GPS\0", &[1; 8]].concat();
     [&head[..], &question[40..48], &[0xee; 16]].concat()

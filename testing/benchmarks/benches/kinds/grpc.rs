@@ -1,4 +1,4 @@
-//! A call of gRPC's health service, without TLS.
+//! Benchmark case for a gRPC health check without TLS.
 
 use super::cpu::runtime;
 use super::{Case, listen};
@@ -15,7 +15,7 @@ use std::net::SocketAddr;
 use tokio::net::{TcpListener, TcpStream};
 
 const QUESTION: &[u8] = &[0; 5];
-/// The status is 1, serving.
+/// A health check response with status 1 (`SERVING`).
 const SERVING: &[u8] = b"\0\0\0\0\x02\x08\x01";
 
 pub(crate) fn case() -> Case {
@@ -28,6 +28,7 @@ async fn bare(to: SocketAddr) {
     let client = hyper::client::conn::http2::handshake(TokioExecutor::new(), TokioIo::new(stream));
     let (mut sender, connection) = client.await.expect("a connection");
     let connection = tokio::spawn(connection);
+
     let request = Request::post(format!("http://{to}/grpc.health.v1.Health/Check"))
         .header("content-type", "application/grpc")
         .header("te", "trailers")
@@ -36,6 +37,7 @@ async fn bare(to: SocketAddr) {
     let answer = sender.send_request(request).await.expect("an answer");
     let body = answer.into_body().collect().await.expect("a body").to_bytes();
     assert_eq!(body, SERVING);
+
     drop(sender);
     drop(connection.await);
 }

@@ -1,9 +1,11 @@
-//! What a check of each kind costs in CPU time, beside a bare client that says the same to the same server.
+//! Benchmarks the CPU time of each kind of check against a minimal client that sends the same
+//! requests to the same server.
 //!
-//! The servers are threads of this process and know just what they are asked here, so that no time of theirs counts. The kind
-//! http is in `probe.rs`; flow and domain are such requests, and icmp is measured beside fping.
+//! The servers implement only these requests, and run on separate threads so that their CPU time is
+//! excluded. HTTP checks are benchmarked in `probe.rs`, which also stands in for flow and domain
+//! checks. ICMP checks are compared with fping separately.
 //!
-//! The goal is at most 2.0.
+//! The goal is a ratio of at most 2.0.
 
 #[path = "../cpu/mod.rs"]
 mod cpu;
@@ -23,22 +25,21 @@ use std::net::{SocketAddr, TcpListener};
 use std::sync::Arc;
 use std::time::Duration;
 
-/// Checks under way at once, as in an agent with work to do.
+/// Number of concurrent checks, chosen to resemble a busy agent.
 const IN_FLIGHT: usize = 32;
-/// Loopback addresses asked in turn, so that no port range runs dry.
+/// Number of loopback addresses to rotate through, to avoid exhausting ephemeral ports.
 const ADDRESSES: u8 = 16;
 const ROUNDS: usize = 15;
-/// Of one round.
 const CHECKS: usize = 1_000;
 
-/// A kind, its server, and who else can ask it.
+/// A check kind with its server and baseline client.
 pub(crate) struct Case {
     kind: &'static str,
     port: u16,
-    /// What its monitor has beside kind and target.
+    /// Monitor fields other than `kind` and `target`.
     more: Value,
     bare: Arc<dyn Fn(SocketAddr) -> BoxFuture<'static, ()>>,
-    /// How many loopback addresses reach it.
+    /// Number of loopback addresses on which the server is reachable.
     addresses: u8,
 }
 
@@ -63,7 +64,7 @@ impl Case {
         let mut spec =
             json!({ "name": "bench", "kind": self.kind, "target": format!("{scheme}{address}") });
         for (name, value) in self.more.as_object().into_iter().flatten() {
-            // A name to ask the server at the address about.
+            // Replace the `ADDRESS` placeholder with the server's address.
             spec[name] = match value {
                 Value::String(text) => json!(text.replace("ADDRESS", &address.to_string())),
                 _ => serde_json::from_str(
@@ -76,7 +77,7 @@ impl Case {
     }
 }
 
-/// A listener for a runtime, and its port.
+/// Binds a non-blocking listener to a free port, and returns it with the port.
 pub(crate) fn listen() -> (TcpListener, u16) {
     let listener = TcpListener::bind("0.0.0.0:0").expect("a free port");
     listener.set_nonblocking(true).expect("a socket option");
@@ -84,18 +85,20 @@ pub(crate) fn listen() -> (TcpListener, u16) {
     (listener, port)
 }
 
-/// CPU time of the bare client and of our check, for one.
+/// Returns the CPU time per request of the baseline client and of the agent's check.
 fn measure(case: &Case) -> [Duration; 2] {
     let runtime = runtime();
     let mut settings = ProbeSettings::default();
     settings.egress.allow = vec!["127.0.0.0/8".parse().expect("a network")];
     let context = ProbeContext::new(settings).expect("a context");
+
     let addresses =
         (1..=case.addresses).map(|last| SocketAddr::from(([127, 0, 0, last], case.port)));
     let addresses: Vec<SocketAddr> = addresses.collect();
     let prepared = addresses.iter().map(|to| Prepared::new(&context, &case.monitor(*to)));
     let prepared: Vec<Prepared> = prepared.collect();
     let check = CheckId { monitor_name: "bench", region: "here", slot: 1, trace: None };
+
     let lanes = |is_bare: bool| {
         let (addresses, prepared, context, check) = (&addresses, &prepared, &context, &check);
         (0..IN_FLIGHT).map(move |lane| async move {
@@ -110,6 +113,7 @@ fn measure(case: &Case) -> [Duration; 2] {
             }
         })
     };
+
     let mut took = [Vec::new(), Vec::new()];
     for _ in 0..ROUNDS {
         for (way, took) in took.iter_mut().enumerate() {
@@ -118,6 +122,7 @@ fn measure(case: &Case) -> [Duration; 2] {
             took.push(thread_time().saturating_sub(began));
         }
     }
+
     took.map(|mut took| {
         took.sort_unstable();
         took[ROUNDS / 2] / u32::try_from(CHECKS / IN_FLIGHT * IN_FLIGHT).expect("a few")
@@ -134,6 +139,7 @@ fn main() {
         grpc::case(),
         ssh::case(),
     ]);
+
     println!("| kind | bare client, µs | check, µs | ratio |\n|---|---|---|---|");
     for case in
         cases.filter(|case| wanted.is_empty() || wanted.iter().any(|kind| kind == case.kind))

@@ -1,4 +1,4 @@
-//! An exchange of keys with an SSH server, whose signature is verified.
+//! Benchmark case for an SSH key exchange, including verification of the server's signature.
 
 use super::cpu::runtime;
 use super::{Case, listen};
@@ -20,7 +20,7 @@ pub(crate) fn case() -> Case {
     Case::new("ssh", serve(), json!({}), bare)
 }
 
-/// One side of a connection, and what it has heard but not taken yet.
+/// A TCP stream with a buffer of received bytes that have not been consumed yet.
 struct Wire(TcpStream, Vec<u8>);
 
 impl Wire {
@@ -37,7 +37,7 @@ impl Wire {
         }
     }
 
-    /// Without its line end.
+    /// Reads the peer's banner, without the line ending.
     async fn greeting(&mut self) -> Option<Vec<u8>> {
         let line = self.take(|heard| Some(heard.iter().position(|byte| *byte == b'\n')? + 1));
         Some(line.await?.trim_ascii_end().to_vec())
@@ -53,7 +53,7 @@ fn length(heard: &[u8]) -> Option<usize> {
     Some(u32::from_be_bytes(*heard.first_chunk()?) as usize)
 }
 
-/// Each part after its length.
+/// Concatenates the fields, prefixing each with its length.
 fn parts(parts: &[&[u8]]) -> Vec<u8> {
     let sized = |part: &&[u8]| {
         [&u32::try_from(part.len()).expect("a short part").to_be_bytes(), *part].concat()
@@ -92,7 +92,8 @@ fn kexinit() -> Vec<u8> {
     [&[20][..], &[7; 16], &parts(&lists), &[0; 5]].concat()
 }
 
-/// What the server signs: all that both sides said, and the secret that they share.
+/// Computes the exchange hash that the server signs, from the handshake transcript and the shared
+/// secret.
 fn agree(secret: EphemeralPrivateKey, theirs: &[u8], said: [&[u8]; 7]) -> Digest {
     agree_ephemeral(secret, &UnparsedPublicKey::new(&X25519, theirs), |agreed| {
         let bare = &agreed[agreed.iter().take_while(|byte| **byte == 0).count()..];
@@ -110,11 +111,13 @@ async fn bare(to: SocketAddr) {
     let ours = kexinit();
     wire.say(&[CLIENT, b"\r\n", &packet(&ours)].concat()).await.expect("said");
     let theirs = wire.message().await.expect("what the server can");
+
     let secret = EphemeralPrivateKey::generate(&X25519, &SystemRandom::new()).expect("a secret");
     let public = secret.compute_public_key().expect("its public half");
     wire.say(&packet(&[&[30], &parts(&[public.as_ref()])[..]].concat())).await.expect("said");
     let reply = wire.message().await.expect("a reply");
     let reply = split(&reply[1..]);
+
     let said = [CLIENT, &server, &ours, &theirs, reply[0], public.as_ref(), reply[1]];
     let agreed = agree(secret, reply[1], said);
     let key = signature::UnparsedPublicKey::new(&signature::ED25519, split(reply[0])[1]);
@@ -131,7 +134,7 @@ fn serve() -> u16 {
             while let Ok((stream, _)) = listener.accept().await {
                 stream.set_nodelay(true).ok();
                 let key = key.clone();
-                // A client may hang up at any time.
+                // Errors are ignored, because a client may disconnect at any time.
                 tokio::spawn(async move { answer(Wire(stream, Vec::new()), &key).await });
             }
         });
@@ -147,6 +150,7 @@ async fn answer(mut wire: Wire, key: &Ed25519KeyPair) -> Option<()> {
     let theirs = wire.message().await?;
     let public = wire.message().await?;
     let public = *split(&public[1..]).first()?;
+
     let secret = EphemeralPrivateKey::generate(&X25519, &SystemRandom::new()).ok()?;
     let shared = secret.compute_public_key().ok()?;
     let host = parts(&[ED25519, key.public_key().as_ref()]);
@@ -155,6 +159,7 @@ async fn answer(mut wire: Wire, key: &Ed25519KeyPair) -> Option<()> {
     let signed = parts(&[ED25519, key.sign(agreed.as_ref()).as_ref()]);
     let reply = parts(&[&host, shared.as_ref(), &signed]);
     wire.say(&packet(&[&[31], &reply[..]].concat())).await?;
-    // The client hangs up.
+
+    // Wait for the client to disconnect.
     wire.message().await.map(drop)
 }

@@ -1,4 +1,4 @@
-//! Kinds that say and hear something in turns over TCP.
+//! Benchmark cases for request-response protocols over TCP.
 
 use super::cpu::runtime;
 use super::{Case, listen};
@@ -10,7 +10,8 @@ use std::net::SocketAddr;
 use tokio::io::{AsyncReadExt, AsyncWriteExt};
 use tokio::net::{TcpListener, TcpStream};
 
-/// What both sides say. The server answers each thing it hears with its next words, and hangs up when it has none left.
+/// The messages exchanged in one check. The server replies to each request with its next message,
+/// and disconnects when it runs out.
 struct Talk {
     kind: &'static str,
     more: Value,
@@ -86,7 +87,7 @@ pub(crate) fn cases() -> Vec<Case> {
             more: json!({}),
             greeting: b"",
             client: &[WEBSOCKET, b"\x89\x84\0\0\0\0ping", b"\x88\x82\0\0\0\0\x03\xe8"],
-            // The first one is made from the key.
+            // The empty first response is replaced by a handshake derived from the client's key.
             server: &[b"", b"\x8a\x04ping"],
         },
     ];
@@ -108,7 +109,7 @@ async fn bare(to: SocketAddr, is_greeted: bool, says: &'static [&'static [u8]]) 
     }
     for words in says {
         stream.write_all(words).await.expect("said");
-        // The last answer may be that it hangs up.
+        // Allow an empty read, because the server may just disconnect after the last request.
         let length = stream.read(&mut heard).await.expect("an answer");
         assert!(length < heard.len());
     }
@@ -120,7 +121,7 @@ fn serve(greeting: &'static [u8], says: &'static [&'static [u8]]) -> u16 {
         runtime().block_on(async move {
             let listener = TcpListener::from_std(listener).expect("a listener");
             while let Ok((stream, _)) = listener.accept().await {
-                // A client may hang up at any time.
+                // Errors are ignored, because a client may disconnect at any time.
                 tokio::spawn(async move { drop(talk(stream, greeting, says).await) });
             }
         });
@@ -145,7 +146,7 @@ async fn talk(mut stream: TcpStream, greeting: &[u8], says: &[&[u8]]) -> std::io
     stream.read(&mut heard).await.map(drop)
 }
 
-/// Agrees to a WebSocket.
+/// Builds the response that accepts a WebSocket upgrade request.
 fn upgrade(request: &[u8]) -> Vec<u8> {
     let request = String::from_utf8_lossy(request);
     let key = request.split("Sec-WebSocket-Key: ").nth(1).and_then(|rest| rest.lines().next());

@@ -1,4 +1,4 @@
-//! A handshake in which the certificate is verified.
+//! Benchmark case for a TLS handshake with certificate verification.
 
 use super::cpu::runtime;
 use super::{Case, listen};

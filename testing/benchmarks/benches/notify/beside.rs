@@ -1,4 +1,4 @@
-//! Alertmanager and we, each with the same events and the same receiver.
+//! Compares HyperVerge's delivery latency with Alertmanager's, using the same events and receiver.
 
 use crate::receiver::{MARK, good};
 use crate::stage::{Stage, opened, wait_for};
@@ -17,7 +17,7 @@ use serde_json::{Value, json};
 use tokio::net::TcpStream;
 use tokio::process::Command;
 
-/// What missed its goal.
+/// Runs the comparison and returns a description of the missed goal, if any.
 pub(crate) async fn run() -> Option<String> {
     let load = Load::new(number("RATE", 1_000));
     let theirs = alertmanager(&load).await;
@@ -48,6 +48,7 @@ pub(crate) async fn commit(stage: &Stage, channels: &[ChannelId], events: Vec<us
             now,
         })
     };
+
     let new: Vec<NewDelivery<'_>> = notices.iter().flat_map(to_all).collect();
     assert_eq!(deliveries::insert_all(&mut tx, &new).await.unwrap(), new.len() as u64);
     tx.commit().await.unwrap();
@@ -70,8 +71,9 @@ async fn alertmanager(load: &Load) -> Measured {
         "route": { "receiver": "hook", "group_by": ["..."], "group_wait": "0s" },
         "receivers": [{ "name": "hook", "webhook_configs": [{ "url": url }] }],
     });
-    // JSON is YAML.
+    // Writing JSON works because JSON is valid YAML.
     std::fs::write(dir.path().join("alertmanager.yml"), config.to_string()).unwrap();
+
     let port = ReservedPort::reserve().unwrap();
     let address = std::net::SocketAddr::from(([127, 0, 0, 1], port.number()));
     let _process = Command::new("prometheus-alertmanager")
@@ -82,6 +84,7 @@ async fn alertmanager(load: &Load) -> Measured {
         .kill_on_drop(true)
         .spawn()
         .unwrap();
+
     let stream = wait_for(async || TcpStream::connect(address).await.ok()).await;
     let (mut sender, connection) = handshake(TokioIo::new(stream)).await.unwrap();
     tokio::spawn(connection);

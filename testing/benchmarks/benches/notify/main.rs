@@ -1,13 +1,14 @@
-//! From an event to the webhook that accepted it.
+//! Benchmarks the latency from an event to its acceptance by a webhook.
 //!
-//! `beside` sends the same events to Prometheus Alertmanager and to our outbox, one after the other in one run.
-//! Alertmanager gets them by its API and keeps them in memory; ours are committed before they are sent, and their
-//! outcome after.
+//! `beside` sends the same events to Prometheus Alertmanager and then to HyperVerge's outbox, in
+//! one run. Alertmanager receives them through its API and keeps them in memory. HyperVerge commits
+//! each event before sending it, and commits the outcome afterwards.
 //!
-//! `neighbours` has two good receivers beside one that hangs, one that trickles, one that answers 10 MB and one that
-//! wants everybody to wait.
+//! `neighbours` measures two healthy receivers alongside four that misbehave: by hanging,
+//! responding very slowly, returning 10 MB and rate limiting.
 //!
-//! `RATE` (1000) events a second beside Alertmanager, for `SECONDS_EACH` (20). The run fails if a goal is missed.
+//! `RATE` sets the events per second for the Alertmanager comparison (default 1000), and
+//! `SECONDS_EACH` sets the duration (default 20). The run fails if a goal is missed.
 
 #![expect(clippy::unwrap_used, reason = "a benchmark fails by panicking")]
 #![expect(clippy::print_stdout, reason = "a benchmark's figures are its output")]
@@ -22,14 +23,14 @@ mod stage;
 use hyperverge_control_base::clock;
 use std::time::{Duration, Instant};
 
-/// Events are made this often, as many at a time as the rate asks for.
+/// Interval between batches of events. The batch size depends on the rate.
 const TICK: Duration = Duration::from_millis(10);
 
 fn number(name: &str, usual: usize) -> usize {
     std::env::var(name).map_or(usual, |text| text.parse().unwrap())
 }
 
-/// When each event began and how many there are in a tick.
+/// Generates a fixed number of events at a constant rate.
 struct Load {
     rate: usize,
     events: usize,
@@ -40,7 +41,7 @@ impl Load {
         Self { rate, events: rate * number("SECONDS_EACH", 20) }
     }
 
-    /// Calls `send` with the numbers of each tick's events; when each event began.
+    /// Calls `send` with the event numbers due in each tick. Returns each event's start time.
     async fn run(&self, mut send: impl AsyncFnMut(Vec<usize>)) -> Vec<Instant> {
         let mut ticks = tokio::time::interval(TICK);
         let (began, mut starts) = (clock::monotonic(), Vec::with_capacity(self.events));
@@ -57,7 +58,7 @@ impl Load {
     }
 }
 
-/// Rate, median, p99 and the slowest of events that all arrived.
+/// Throughput and latency of a run in which all events were delivered.
 #[derive(Debug, Clone, Copy)]
 struct Measured {
     rate: f64,

@@ -1,4 +1,4 @@
-//! Good receivers beside bad ones.
+//! Measures delivery latency to healthy receivers while other receivers misbehave.
 
 use crate::beside::commit;
 use crate::receiver::{bad, good};
@@ -10,7 +10,7 @@ use std::time::Duration;
 const RATE: usize = 50;
 const GOAL: Duration = Duration::from_secs(1);
 
-/// What missed its goal.
+/// Runs the benchmark and returns a description of the missed goal, if any.
 pub(crate) async fn run() -> Option<String> {
     let load = Load::new(RATE);
     let stage = Stage::new().await;
@@ -24,6 +24,7 @@ pub(crate) async fn run() -> Option<String> {
     for url in bad().await {
         channels.push(stage.webhook(&url).await.0);
     }
+
     let starts = load.run(async |events| commit(&stage, &channels, events).await).await;
     let mut worst = Duration::ZERO;
     for arrivals in receivers {

@@ -1,4 +1,4 @@
-//! Receivers of webhooks: one that notes when each event arrived, and some that nobody wishes for.
+//! Mock webhook receivers: one that records arrival times, and several that misbehave.
 
 use axum::Router;
 use axum::body::{Body, Bytes};
@@ -10,10 +10,10 @@ use hyperverge_control_base::clock;
 use std::sync::{Arc, Mutex};
 use std::time::{Duration, Instant};
 
-/// Before an event's number, wherever a body has it.
+/// The prefix that identifies an event number in a request body.
 pub(crate) const MARK: &str = "eventnumber";
 
-/// When each event arrived first, by its number.
+/// The time at which each event first arrived, indexed by event number.
 pub(crate) struct Arrivals {
     times: Mutex<Vec<Option<Instant>>>,
 }
@@ -28,7 +28,7 @@ impl Arrivals {
         }
     }
 
-    /// Once all of them are there.
+    /// Waits until all events have arrived and returns their arrival times.
     pub(crate) async fn all(&self) -> Vec<Instant> {
         loop {
             let arrived: Option<Vec<Instant>> =
@@ -41,7 +41,7 @@ impl Arrivals {
     }
 }
 
-/// Serves `router` on a free port; the address of its `/`.
+/// Serves `router` on a free port and returns its base URL.
 async fn serve(router: Router) -> String {
     let listener = tokio::net::TcpListener::bind("127.0.0.1:0").await.unwrap();
     let url = format!("http://{}/", listener.local_addr().unwrap());
@@ -55,7 +55,8 @@ pub(crate) async fn good(events: usize) -> (String, Arc<Arrivals>) {
     (serve(Router::new().route("/", post(take)).with_state(arrivals.clone())).await, arrivals)
 }
 
-/// The addresses of one that hangs, one that trickles, one that answers 10 MB, and one that wants a pause.
+/// Starts receivers that hang, respond very slowly, return 10 MB and rate limit, and returns their
+/// URLs.
 pub(crate) async fn bad() -> [String; 4] {
     let refusal = |status: u16| Response::builder().status(status);
     let trickle = async move || {

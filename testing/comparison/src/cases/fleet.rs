@@ -1,7 +1,8 @@
-//! 10,000 monitors every 10 s: begun within an interval, evenly, without a gap.
+//! Checks that 10,000 monitors with a 10-second interval all start within one interval, are evenly
+//! spread and miss no slots.
 //!
-//! Arrivals are the target's own log, and so is how late they were: when nginx
-//! answered by the wall clock (to the millisecond), after the slot was due by it.
+//! Arrival times come from the target's log. Lateness is the wall-clock time from a slot's due time
+//! to nginx's response, with millisecond resolution.
 
 use super::Bench;
 use super::requests::{http_spec, summary};
@@ -13,7 +14,7 @@ use std::collections::BTreeSet;
 use std::time::Duration;
 
 const MONITORS: u32 = 10_000;
-/// An agent with so many shows the memory that does not depend on monitors.
+/// Number of monitors used to measure the agent's fixed memory overhead.
 const FEW: u32 = 100;
 const INTERVAL_MS: u64 = 10_000;
 const BIN_MS: f64 = 100.0;
@@ -22,6 +23,7 @@ pub(super) async fn run(bench: &Bench) -> anyhow::Result<Table> {
     let workload = Workload::new(MONITORS, INTERVAL_MS, http_spec);
     let seconds = INTERVAL_MS / 1_000 * 3;
     let run = bench.agent.run(workload, &bench.nginx, Duration::ZERO, seconds).await?;
+
     let interval = i64::try_from(INTERVAL_MS)?;
     let first = bench.nginx.arrivals(run.starts_ms, run.starts_ms + interval + 20).await?;
     let asked: BTreeSet<&str> = first.iter().map(|arrival| arrival.uri.as_str()).collect();
@@ -31,6 +33,7 @@ pub(super) async fn run(bench: &Bench) -> anyhow::Result<Table> {
     let seen = run.late_at_target_ms(&bench.nginx, |_| true).await?;
     let seen = |share| quantile(seen.iter().copied(), share);
     let variation = variation(&arrivals, run.from_ms as f64);
+
     let mut table = Table::new("10,000 monitors every 10 s", &["", "figure"]);
     let mut line = |name: &str, figure: String| table.row([name.to_owned(), figure]);
     line("monitors asked within the first interval", asked.len().to_string());
@@ -45,6 +48,7 @@ pub(super) async fn run(bench: &Bench) -> anyhow::Result<Table> {
     line("resident memory, at most, MB", figure(run.memory_mb.1, 1));
     line("CPU µs for a check", figure(run.window.us_per_request(), 1));
     line("core %", figure(run.window.core(), 1));
+
     let mut goal = |of: &str, wanted: &str, reached: String, met: bool| {
         table.goal(format!("10,000 at 10 s: {of}"), wanted, reached, met);
     };
@@ -56,6 +60,7 @@ pub(super) async fn run(bench: &Bench) -> anyhow::Result<Table> {
     goal("arrivals, variation for 100 ms", "under 0.25", figure(variation, 3), variation < 0.25);
     let memory = run.memory_mb.1;
     goal("resident memory, MB", "under 60", figure(memory, 1), memory < 60.0);
+
     let few = Workload::new(FEW, INTERVAL_MS, http_spec);
     let few = bench.agent.run(few, &bench.nginx, Duration::ZERO, INTERVAL_MS / 1_000).await?;
     let each = (memory - few.memory_mb.1) * 1_024.0 / f64::from(MONITORS - FEW);
@@ -64,7 +69,7 @@ pub(super) async fn run(bench: &Bench) -> anyhow::Result<Table> {
     Ok(table)
 }
 
-/// Standard deviation over mean of arrivals for each tenth of a second, edges left out.
+/// Returns the coefficient of variation of arrivals per 100 ms, excluding the first and last bins.
 fn variation(arrivals: &[Arrival], from_ms: f64) -> f64 {
     let bin = |arrival: &Arrival| ((arrival.at_ms - from_ms) / BIN_MS) as usize;
     let mut counts = vec![0.0_f64; arrivals.iter().map(bin).max().unwrap_or_default() + 1];

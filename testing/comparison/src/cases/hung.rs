@@ -1,4 +1,4 @@
-//! Hung targets: one in twenty of 10,000 accepts and never answers.
+//! Measures the impact of hung targets: 5% of 10,000 targets accept connections but never respond.
 
 use super::Bench;
 use super::requests::{http_spec, summary};
@@ -39,6 +39,7 @@ pub(super) async fn run(bench: &Bench) -> anyhow::Result<Table> {
             "missed",
         ],
     );
+
     let mut lateness = Vec::new();
     let mut harm = 0;
     for (name, spec) in [("all healthy", http_spec as fn(u32) -> Value), ("5 % never answer", spec)]
@@ -46,10 +47,12 @@ pub(super) async fn run(bench: &Bench) -> anyhow::Result<Table> {
         let known = Known::start(&bench.dir, &bench.nginx).await?;
         let workload = Workload::new(MONITORS, INTERVAL_MS, spec);
         let seconds = INTERVAL_MS / 1_000 * 2;
-        // The first timeouts strike after one interval; then it is steady.
+        // Warm up for more than one interval, because the load is only steady once the first checks
+        // time out.
         let warm = Duration::from_secs(INTERVAL_MS / 1_000 + 2);
         let run = bench.agent.run(workload, &bench.nginx, warm, seconds).await?;
         known.stop().await?;
+
         let rows: Vec<_> = run.rows().into_iter().filter(|row| is_healthy(row.monitor)).collect();
         let seen = run.late_at_target_ms(&bench.nginx, is_healthy).await?;
         let seen = quantile(seen, 0.99);
@@ -60,6 +63,7 @@ pub(super) async fn run(bench: &Bench) -> anyhow::Result<Table> {
         let missed = missed.map(|(_, slots)| slots).sum::<u64>();
         lateness.push((late(0.99), seen));
         harm += missed + wrong as u64;
+
         table.row([
             name.to_owned(),
             figure(late(0.5), 2),
@@ -72,6 +76,7 @@ pub(super) async fn run(bench: &Bench) -> anyhow::Result<Table> {
         ]);
         table.note(summary(&run));
     }
+
     if let [without, with] = lateness[..] {
         let (reported, seen) = (with.0 - without.0, with.1 - without.1);
         table.goal(

@@ -1,8 +1,8 @@
-//! icmp: what one echo request costs, beside fping's.
+//! Compares the cost of an ICMP echo request with fping's.
 //!
-//! The kernel answers, and counts what it was asked (`InEchos`): pings are its count
-//! over the window, whoever sends them. While this runs, the host lets groups ping
-//! as our packages do, so the agent is measured as it is shipped.
+//! The kernel answers the pings, so its `InEchos` counter gives the number sent in the window by
+//! any process. Unprivileged ping sockets are enabled during the run, as HyperVerge's packages do,
+//! so that the agent is measured as shipped.
 
 use super::Bench;
 use super::requests::summary;
@@ -18,19 +18,19 @@ use std::net::Ipv4Addr;
 use std::process::Stdio;
 use std::time::Duration;
 
-/// Targets, each asked every second.
+/// Number of targets, each of which is pinged once per second.
 const TARGETS: u32 = 10_000;
 
-/// Any address of the loopback network answers.
+/// Returns a distinct loopback address for each target. All loopback addresses respond to pings.
 fn target(index: u32) -> Ipv4Addr {
     Ipv4Addr::from(u32::from(Ipv4Addr::new(127, 1, 0, 1)) + index)
 }
 
-/// What `packaging/systemd/hyperverge-agent.sysctl` sets.
+/// The group range set by `packaging/systemd/hyperverge-agent.sysctl`.
 const PING_GROUPS: &str = "0 2147483647";
 const PING_GROUP_RANGE: &str = "/proc/sys/net/ipv4/ping_group_range";
 
-/// Lets every group ping, until it is dropped.
+/// Allows all groups to open ping sockets until the guard is dropped.
 struct Permission {
     before: String,
 }
@@ -45,7 +45,7 @@ impl Permission {
 
 impl Drop for Permission {
     fn drop(&mut self) {
-        // What root could write before, it can write again.
+        // Ignore errors: the earlier write succeeded, so this one should too.
         let _restored = std::fs::write(PING_GROUP_RANGE, &self.before);
     }
 }
@@ -66,6 +66,7 @@ pub(super) async fn run(bench: &Bench) -> anyhow::Result<Table> {
         bursts.push(fping("0", bench.seconds).await?);
         even.push(fping("0.1", bench.seconds).await?);
     }
+
     let mut table = Table::new(
         "icmp, one echo request each",
         &["", "pings/s", "CPU µs for a ping", "× fping in bursts", "× fping evenly"],
@@ -78,10 +79,12 @@ pub(super) async fn run(bench: &Bench) -> anyhow::Result<Table> {
         let of = format!("icmp: CPU for a ping, times that of fping {how}");
         table.goal(of, "at most 2", spread(&times, 2), median(&times) <= 2.0);
     }
+
     let rows: Vec<CheckRow> = runs.iter().flat_map(crate::agent::Run::rows).collect();
     let bad = rows.iter().filter(|row| row.outcome != Outcome::Ok).count();
     let of = "icmp: pings of a host that answers that are not ok";
     table.goal(of, "0", format!("{bad} of {}", rows.len()), bad == 0 && !rows.is_empty());
+
     for (name, figures) in [
         ("fping, 10,000 at once every second", &bursts),
         ("fping, one every 0.1 ms", &even),
@@ -106,13 +109,14 @@ pub(super) async fn run(bench: &Bench) -> anyhow::Result<Table> {
     Ok(table)
 }
 
-/// fping, asking all targets once a second, `interval` milliseconds from one
-/// to the next; CPU µs for a ping, and pings a second.
+/// Runs fping against all targets once per second, with `interval` milliseconds between pings.
+/// Returns the CPU microseconds per ping and the pings per second.
 async fn fping(interval: &str, seconds: u64) -> anyhow::Result<(f64, f64)> {
     let mut command = on(PROBER_CORE, "fping");
     command.args(["-q", "-i", interval, "-p", "1000", "-c"]).arg(seconds.to_string());
     command.args((0..TARGETS).map(|index| target(index).to_string()));
     command.stdout(Stdio::null()).stderr(Stdio::null());
+
     let (asked, used, began) = (echoes()?, children_cpu_s()?, crate::clock::monotonic());
     command.status().await.context("fping")?;
     let took = (crate::clock::monotonic() - began).as_secs_f64();
@@ -120,7 +124,7 @@ async fn fping(interval: &str, seconds: u64) -> anyhow::Result<(f64, f64)> {
     Ok(((children_cpu_s()? - used) * 1e6 / pings, pings / took))
 }
 
-/// CPU time of every child that has ended and was waited for, seconds.
+/// Returns the total CPU time of all reaped child processes, in seconds.
 fn children_cpu_s() -> anyhow::Result<f64> {
     let stat = std::fs::read_to_string("/proc/self/stat")?;
     let fields: Vec<f64> = stat

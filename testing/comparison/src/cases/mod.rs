@@ -1,4 +1,4 @@
-//! The cases: what is run, in which order, and the tables that come of it.
+//! Runs the selected benchmark cases and collects their result tables.
 
 mod fleet;
 mod hung;
@@ -17,28 +17,28 @@ use std::path::PathBuf;
 
 #[derive(Debug, clap::Args)]
 pub(crate) struct Arguments {
-    /// The agent to measure.
+    /// Path to the agent binary to measure.
     #[arg(long)]
     agent: PathBuf,
-    /// The file that the tables go to.
+    /// File to write the result tables to.
     #[arg(long)]
     out: PathBuf,
-    /// Which cases, by name.
+    /// Comma-separated names of the cases to run.
     #[arg(
         long,
         value_delimiter = ',',
         default_value = "http,https,tcp,icmp,truth,times,overload,hung,fleet"
     )]
     cases: Vec<String>,
-    /// How often whoever is compared takes turns.
+    /// Number of times to measure each prober.
     #[arg(long, default_value_t = 3)]
     rounds: u32,
-    /// Seconds of one window.
+    /// Length of each measurement window, in seconds.
     #[arg(long, default_value_t = 5)]
     seconds: u64,
 }
 
-/// What every case works with.
+/// The processes and settings shared by all cases.
 #[derive(Debug)]
 struct Bench {
     agent: Agent,
@@ -61,7 +61,8 @@ pub(crate) fn run(arguments: &Arguments) -> anyhow::Result<()> {
             seconds: arguments.seconds,
             dir,
         };
-        // Whoever interrupts it gets the host back as it was.
+
+        // Handle Ctrl-C so that changes to the host are undone on interruption.
         let done = tokio::select! {
             done = bench.cases(arguments) => done,
             _ = tokio::signal::ctrl_c() => Err(anyhow::anyhow!("interrupted")),
@@ -72,7 +73,7 @@ pub(crate) fn run(arguments: &Arguments) -> anyhow::Result<()> {
 }
 
 impl Bench {
-    /// Runs them all; an error at the end if a goal is not met.
+    /// Runs all selected cases, and then returns an error if any goal was missed.
     async fn cases(&self, arguments: &Arguments) -> anyhow::Result<()> {
         let mut text = String::new();
         let mut goals = Vec::new();
@@ -85,10 +86,12 @@ impl Bench {
             text.push('\n');
             std::fs::write(&arguments.out, &text)?;
         }
+
         let table = table::goals(&goals);
         say(&table);
         text.push_str(&table);
         std::fs::write(&arguments.out, &text)?;
+
         let open = goals.iter().filter(|goal| !goal.met).count();
         anyhow::ensure!(open == 0, "{open} of {} goals are not met", goals.len());
         Ok(())

@@ -1,4 +1,4 @@
-//! Overload: twice what a core can do is offered.
+//! Measures the agent's behaviour when it is assigned twice as many checks as one core can run.
 
 use super::Bench;
 use super::requests::{http_spec, summary};
@@ -12,23 +12,26 @@ use std::collections::BTreeMap;
 use std::time::Duration;
 
 pub(super) async fn run(bench: &Bench) -> anyhow::Result<Table> {
-    // More than any core does; what comes of it is the capacity.
+    // Measure capacity by offering more load than any core can handle.
     let workload = Workload::new(30_000, 1_000, http_spec);
     let limit =
         bench.agent.run(workload, &bench.nginx, Duration::from_secs(4), bench.seconds).await?;
     let capacity = limit.window.rate();
+
     let known = Known::start(&bench.dir, &bench.nginx).await?;
     let offered = (capacity * 2.0 / 1_000.0).round() as u32 * 1_000;
     let workload = Workload::new(offered, 1_000, mixed);
     let seconds = bench.seconds * 3;
     let run = bench.agent.run(workload, &bench.nginx, Duration::from_secs(4), seconds).await?;
     let error = compare(&run, &known.stop().await?, truth::processing);
+
     let rows = run.rows();
     let mut done: BTreeMap<u32, f64> = (0..offered).map(|monitor| (monitor, 0.0)).collect();
     for row in &rows {
         *done.entry(row.monitor).or_default() += 1.0;
     }
     let share = |share| quantile(done.values().copied(), share);
+
     let mut table = Table::new("overload: twice the capacity is offered", &["", "figure"]);
     let mut line = |name: &str, figure: String| table.row([name.to_owned(), figure]);
     line("capacity (30,000/s offered), checks/s", figure(capacity, 0));
@@ -59,6 +62,7 @@ pub(super) async fn run(bench: &Bench) -> anyhow::Result<Table> {
             error.p50_ms, error.p99_ms, error.worst_ms, error.within
         ),
     );
+
     let bad = rows.iter().filter(|row| row.outcome != Outcome::Ok).count();
     table.goal("overload: healthy targets not reported ok", "0", bad.to_string(), bad == 0);
     table.goal(

@@ -1,8 +1,8 @@
-//! http, https and tcp: what one check costs, beside the floor and blackbox_exporter.
+//! Compares the cost of HTTP, HTTPS and TCP checks with a minimal baseline client and
+//! `blackbox_exporter`.
 //!
-//! Whoever is compared takes turns, so that whatever the machine does meanwhile
-//! hits all alike. CPU for a check falls with the rate, so the floor is taken at
-//! the agent's own rate and as fast as it goes.
+//! The probers are interleaved so that background load affects them equally. CPU time per check
+//! falls as the rate rises, so the baseline is measured both at the agent's rate and unthrottled.
 
 use super::Bench;
 use crate::agent::Run;
@@ -20,25 +20,25 @@ use std::time::Duration;
 
 const WARM: Duration = Duration::from_secs(2);
 
-/// What is compared.
+/// The parameters of the comparison for one protocol.
 struct Comparison {
     title: &'static str,
     mode: Mode,
     spec: fn(u32) -> Value,
-    /// Checks a second.
+    /// Number of checks per second.
     rate: u32,
     peer: Probe,
-    /// What the target counts as one check.
+    /// Calculates the CPU time per check from the target's request or connection count.
     count: fn(&Window) -> f64,
-    /// What the plugin that is compared does.
+    /// The protocol used by the monitoring plugin.
     plugin: Mode,
-    /// How many times the floor's CPU a check of the agent may cost.
+    /// Maximum ratio of the agent's CPU time per check to the baseline's.
     goal: f64,
-    /// The rate itself is a goal.
+    /// Whether sustaining `rate` is also a goal.
     reaches_rate: bool,
 }
 
-/// The windows of everybody, turn by turn.
+/// Each prober's measurements, with one entry per round.
 #[derive(Default)]
 struct Turns {
     ours: Vec<Run>,
@@ -105,7 +105,7 @@ pub(super) async fn tcp(bench: &Bench) -> anyhow::Result<Table> {
     .await
 }
 
-/// Everybody in turns.
+/// Measures each prober once per round.
 async fn take_turns(bench: &Bench, what: &Comparison) -> anyhow::Result<Turns> {
     let mut turns = Turns::default();
     for _ in 0..bench.rounds {
@@ -114,6 +114,7 @@ async fn take_turns(bench: &Bench, what: &Comparison) -> anyhow::Result<Turns> {
         let rate = Some(f64::from(what.rate));
         turns.paced.push(floor::measure(&bench.nginx, what.mode, rate, bench.seconds).await?);
         turns.closed.push(floor::measure(&bench.nginx, what.mode, None, bench.seconds).await?);
+
         let blackbox = Blackbox::start(&bench.dir, &bench.nginx).await?;
         let measured = blackbox.measure(&bench.nginx, what.peer, 8, bench.seconds).await?;
         blackbox.stop().await?;
@@ -124,7 +125,7 @@ async fn take_turns(bench: &Bench, what: &Comparison) -> anyhow::Result<Turns> {
 }
 
 impl Turns {
-    /// A turn in which probes failed says nothing of what a probe costs.
+    /// Records an exporter run, unless so many probes failed that its cost is meaningless.
     fn take(&mut self, theirs: Measured) {
         if theirs.failed > 0 {
             let (failed, probes) = (theirs.failed, theirs.probes);
@@ -152,6 +153,7 @@ async fn compare(bench: &Bench, what: &Comparison) -> anyhow::Result<Table> {
             "core %",
         ],
     );
+
     let windows: Vec<Window> = turns.ours.iter().map(|run| run.window).collect();
     let plugin = format!("{}, a process each", plugin::name(what.plugin));
     let lines = [
@@ -161,7 +163,8 @@ async fn compare(bench: &Bench, what: &Comparison) -> anyhow::Result<Table> {
         ("blackbox_exporter, 8 at once", &turns.peer),
         (plugin.as_str(), &turns.plugin),
     ];
-    // The floors read requests, whatever the others do.
+
+    // The baselines always send requests, even when the other probers only connect.
     for (index, (name, windows)) in lines.into_iter().enumerate() {
         let count = if index < 2 { |window: &Window| window.us_per_request() } else { what.count };
         let cost: Vec<f64> = windows.iter().map(count).collect();
@@ -177,18 +180,19 @@ async fn compare(bench: &Bench, what: &Comparison) -> anyhow::Result<Table> {
             figure(median(&cores), 0),
         ]);
     }
+
     hold(&mut table, what, &turns);
     turns.ours.iter().for_each(|run| table.note(summary(run)));
     turns.notes.into_iter().for_each(|note| table.note(note));
     Ok(table)
 }
 
-/// `cost` over that of the floor in the same turn.
+/// Divides each round's cost by the baseline's cost in the same round.
 fn over(cost: &[f64], floor: &[Window]) -> Vec<f64> {
     cost.iter().zip(floor).map(|(cost, floor)| cost / floor.us_per_request()).collect()
 }
 
-/// Holds the agent's figures to what is wanted of them.
+/// Compares the agent's measurements with its goals and records the outcomes in `table`.
 fn hold(table: &mut Table, what: &Comparison, turns: &Turns) {
     let kind = what.title.split(',').next().unwrap_or_default();
     let cost: Vec<f64> = turns.ours.iter().map(|run| (what.count)(&run.window)).collect();
@@ -201,10 +205,12 @@ fn hold(table: &mut Table, what: &Comparison, turns: &Turns) {
     if !what.reaches_rate {
         return;
     }
+
     let theirs: Vec<f64> = turns.peer.iter().map(what.count).collect();
     let times = median(&theirs) / median(&cost);
     let of = format!("{kind}: blackbox_exporter's CPU for a check, times ours");
     table.goal(of, "at least 6", figure(times, 2), times >= 6.0);
+
     let ok = |run: &Run| {
         let made = run.rows().iter().filter(|row| row.outcome == Outcome::Ok).count();
         made as f64 / run.window.seconds
@@ -219,7 +225,7 @@ fn hold(table: &mut Table, what: &Comparison, turns: &Turns) {
     );
 }
 
-/// What the agent reported of one run.
+/// Summarises the results that the agent reported in one run.
 pub(super) fn summary(run: &Run) -> String {
     let rows = run.rows();
     let late = |share| quantile(rows.iter().map(|row| row.late_ms()), share);
@@ -228,6 +234,7 @@ pub(super) fn summary(run: &Run) -> String {
         let values = || rows.iter().map(|row| of(row) as f64 / 1_000.0);
         format!("{:.2}/{:.2}", quantile(values(), 0.5), quantile(values(), 0.99))
     };
+
     let mut text = format!(
         "Agent, {:.0} checks/s offered: {:?}; missed {:?}; started late by p50 {:.2}, p99 {:.2} ms; \
          a check took p50 {:.2}, p99 {:.2} ms (resolve {}, connect {}, tls {}, processing {}, \

@@ -1,9 +1,8 @@
-//! True times: every phase of checks whose target knows how long it took, while
-//! the agent runs at four fifths of the highest rate that it reaches on its core.
+//! Measures the accuracy of each reported phase duration while the agent runs at 80% of its maximum
+//! rate on one core.
 //!
-//! The mixture is the same for both: of forty checks, thirty-seven load the agent
-//! with nginx, two ask the target with known delays by a name that its name server
-//! takes its time for, and one asks it over TLS.
+//! The capacity and accuracy runs use the same mix. Of every 40 checks, 37 generate load against
+//! nginx, two reach the delay server through a delayed DNS lookup, and one reaches it over TLS.
 
 use super::Bench;
 use super::requests::{http_spec, summary};
@@ -16,16 +15,17 @@ use hyperverge_protocol::wire::Outcome;
 use serde_json::{Value, json};
 use std::time::Duration;
 
-/// More than any core does.
+/// A check rate higher than any single core can sustain.
 const TOO_MUCH: u32 = 30_000;
 const SHARE: f64 = 0.8;
-/// How long the target takes for its first byte, and then for the rest, microseconds.
+/// The target's delay before its first byte, in microseconds.
 const PROCESSING_US: u64 = 20_000;
+/// The target's delay before the rest of the response, in microseconds.
 const TRANSFER_US: u64 = 40_000;
-/// How far the wall clocks of the agent's slots and of the target may be apart.
+/// Maximum difference between the agent's and the target's timestamps.
 const NEAR_US: i64 = 5_000;
 
-/// What a monitor asks.
+/// The role of a monitor in the workload.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 enum Sort {
     Load,
@@ -66,6 +66,7 @@ pub(super) async fn run(bench: &Bench) -> anyhow::Result<Table> {
     let rows = run.rows();
     let rate = rows.len() as f64 / run.window.seconds;
     let good = rows.iter().filter(|row| row.outcome == Outcome::Ok).copied().collect::<Vec<_>>();
+
     let mut table = Table::new(
         format!("true times at {rate:.0} checks/s, of at most {capacity:.0}"),
         &[
@@ -98,7 +99,7 @@ async fn measure(bench: &Bench, rate: u32) -> anyhow::Result<(crate::agent::Run,
     Ok((run, known.stop().await?))
 }
 
-/// What was said and what is true of each phase, milliseconds.
+/// Returns `(reported, actual)` durations in milliseconds for each phase.
 fn phases(rows: &[CheckRow], truth: &Truth) -> Vec<(&'static str, Vec<(f64, f64)>)> {
     let ms = |micros: u64| micros as f64 / 1_000.0;
     let known = |row: &&CheckRow| sort(row.monitor) != Sort::Load;
@@ -108,9 +109,10 @@ fn phases(rows: &[CheckRow], truth: &Truth) -> Vec<(&'static str, Vec<(f64, f64)
     let processing = |row: &CheckRow| Some((ms(row.processing_us), times(row)?.processing));
     let transfer = |row: &CheckRow| Some((ms(row.transfer_us), times(row)?.transfer));
     let resolve = |row: &CheckRow| Some((ms(row.resolve_us), looked_up(row, truth)?));
+
     vec![
         ("resolve", with(|sort| sort == Sort::Named).filter_map(resolve).collect()),
-        // The kernel accepts at once; nothing delays it.
+        // The true connect time is zero, because the kernel accepts connections immediately.
         ("connect", rows.iter().filter(known).map(|row| (ms(row.connect_us), 0.0)).collect()),
         ("tls", with(|sort| sort == Sort::Tls).filter_map(tls).collect()),
         ("processing", rows.iter().filter(known).filter_map(processing).collect()),
@@ -118,7 +120,7 @@ fn phases(rows: &[CheckRow], truth: &Truth) -> Vec<(&'static str, Vec<(f64, f64)
     ]
 }
 
-/// How long the name server took for the question that a check asked.
+/// Returns how long the DNS server took to answer the check's query.
 fn looked_up(row: &CheckRow, truth: &Truth) -> Option<f64> {
     let during = row.started_us - NEAR_US..row.ended_us + NEAR_US;
     let asked = truth.questions.get(&named(row.monitor))?;

@@ -1,9 +1,8 @@
-//! Truth under load: what is reported of a target that knows how long it took.
+//! Measures the accuracy of reported durations under load.
 //!
-//! Nine checks in ten load the agent with nginx; every tenth asks the target
-//! with known delays. Of both probers the phase that is the target's own time and
-//! the duration of the whole check are held against the target's record of the
-//! very same request.
+//! Nine in ten checks generate load against nginx, and the rest go to the delay server. For both
+//! the agent and `blackbox_exporter`, the processing time and total duration are compared with the
+//! server's own timing of the same request.
 
 use super::Bench;
 use super::requests::{http_spec, summary};
@@ -19,12 +18,12 @@ use serde_json::{Value, json};
 use std::collections::BTreeMap;
 use std::time::Duration;
 
-/// How long the target takes, microseconds.
+/// The target's response delay, in microseconds.
 pub(super) const DELAY_US: u64 = 20_000;
-/// Of so many checks, one asks the target with known delays.
+/// Every nth check goes to the delay server.
 const ONE_IN: u32 = 10;
 
-/// A spec for monitor `index` of the mixture.
+/// Returns the specification of monitor `index` in the mixed workload.
 pub(super) fn mixed(index: u32) -> Value {
     if index.is_multiple_of(ONE_IN) { delayed(index) } else { http_spec(index) }
 }
@@ -34,7 +33,7 @@ fn delayed(index: u32) -> Value {
     json!({ "target": format!("http://{address}:{port}/after/{DELAY_US}/m{index}") })
 }
 
-/// How far reports were from the target's truth.
+/// Statistics on the difference between reported and actual durations.
 pub(super) struct Error {
     pub(super) checks: usize,
     pub(super) reported_ms: f64,
@@ -42,17 +41,17 @@ pub(super) struct Error {
     pub(super) p50_ms: f64,
     pub(super) p99_ms: f64,
     pub(super) worst_ms: f64,
-    /// Share of checks within 1 ms or 2 %, percent.
+    /// Percentage of checks that were accurate to within 1 ms or 2%.
     pub(super) within: f64,
 }
 
-/// The target's own name for a check.
+/// Returns the key under which the delay server logs a check.
 pub(super) fn key(row: &CheckRow) -> String {
     format!("{}/{REGION}/{}", name(row.monitor), row.slot)
 }
 
-/// Holds what `said` gives of a check against the target's processing time, for
-/// every check that the target remembers.
+/// Compares the `reported` duration with the server's processing time for every check that the
+/// server logged.
 pub(super) fn compare(run: &Run, truth: &Truth, said: impl Fn(&CheckRow) -> f64) -> Error {
     let good = run.rows().into_iter().filter(|row| row.outcome == Outcome::Ok);
     errors(
@@ -62,12 +61,12 @@ pub(super) fn compare(run: &Run, truth: &Truth, said: impl Fn(&CheckRow) -> f64)
     )
 }
 
-/// The phase in which the target is waited for, milliseconds.
+/// Returns the time spent waiting for the target's response, in milliseconds.
 pub(super) fn processing(row: &CheckRow) -> f64 {
     row.processing_us as f64 / 1_000.0
 }
 
-/// Of pairs of what was said and what is true, milliseconds.
+/// Calculates accuracy statistics from `(reported, actual)` pairs, in milliseconds.
 pub(super) fn errors(pairs: &[(f64, f64)]) -> Error {
     let off = |share| quantile(pairs.iter().map(|(said, truth)| (said - truth).abs()), share);
     let good =
@@ -84,7 +83,7 @@ pub(super) fn errors(pairs: &[(f64, f64)]) -> Error {
 }
 
 impl Error {
-    /// Ninety-nine of a hundred checks are within 1 ms or 2 %.
+    /// Returns `true` if at least 99% of the checks were accurate to within 1 ms or 2%.
     pub(super) fn is_small(&self) -> bool {
         self.within >= 99.0
     }
@@ -94,7 +93,7 @@ impl Error {
     }
 }
 
-/// What [`Error::is_small`] asks for.
+/// Describes the goal checked by [`AccuracyStats::meets_goal`].
 pub(super) const WANTED: &str = "at least 99 % of the checks";
 
 pub(super) async fn run(bench: &Bench) -> anyhow::Result<Table> {
@@ -113,6 +112,7 @@ pub(super) async fn run(bench: &Bench) -> anyhow::Result<Table> {
             "within 1 ms or 2 %",
         ],
     );
+
     let blackbox = Blackbox::start(&bench.dir, &bench.nginx).await?;
     for concurrency in [1, 8, 128] {
         let (measured, processing, whole) = theirs(bench, &blackbox, concurrency).await?;
@@ -128,12 +128,14 @@ pub(super) async fn run(bench: &Bench) -> anyhow::Result<Table> {
         }
     }
     blackbox.stop().await?;
+
     for rate in [1_600, 5_000, 10_000] {
         let known = Known::start(&bench.dir, &bench.nginx).await?;
         let workload = Workload::new(rate, 1_000, mixed);
         let run =
             bench.agent.run(workload, &bench.nginx, Duration::from_secs(2), bench.seconds).await?;
         let truth = known.stop().await?;
+
         let rows = run.rows().len() as f64 / run.window.seconds;
         let own = compare(&run, &truth, processing);
         let whole = compare(&run, &truth, CheckRow::took_ms);
@@ -148,8 +150,8 @@ pub(super) async fn run(bench: &Bench) -> anyhow::Result<Table> {
     Ok(table)
 }
 
-/// The exporter under load of `concurrency` probes of nginx, and what it says
-/// of the target with known delays meanwhile.
+/// Measures the exporter's accuracy against the delay server while it also runs `concurrency`
+/// probes against nginx.
 async fn theirs(
     bench: &Bench,
     blackbox: &Blackbox,
@@ -170,6 +172,7 @@ async fn theirs(
         measured = blackbox.measure(&bench.nginx, blackbox::HTTP, concurrency, bench.seconds) => measured?,
         () = asking => anyhow::bail!("asking does not end"),
     };
+
     let truth = known.stop().await?;
     let held = |of: fn(&Reported) -> f64| {
         let pair = |(path, reported)| Some((of(reported), truth.requests.get(path)?.processing));

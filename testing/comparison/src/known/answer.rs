@@ -1,4 +1,4 @@
-//! One connection: what it is asked, and how long that takes.
+//! Serves one HTTP connection with the requested delays, and records its timings.
 
 use super::{Log, TLS, stamped};
 use crate::clock;
@@ -9,7 +9,7 @@ use std::time::Duration;
 use tokio::io::{AsyncWriteExt, Interest};
 use tokio::net::TcpStream;
 
-/// All but the end of the body, which is the transfer.
+/// The first part of the response. The remainder is sent after the transfer delay.
 const HEAD: &[u8] = b"HTTP/1.1 200 OK\r\nContent-Length: 3\r\nConnection: close\r\n\r\no";
 const REST: &[u8] = b"k\n";
 
@@ -21,6 +21,7 @@ pub(super) async fn answer(
     let session = tls.map(ServerConnection::new).transpose().map_err(io::Error::other)?;
     let mut talk = Talk { stream, session };
     let tls = talk.greet().await?;
+
     let mut request = Vec::new();
     let asked = loop {
         let at = talk.hear(&mut request).await?;
@@ -28,13 +29,15 @@ pub(super) async fn answer(
             break at;
         }
     };
+
     let text = String::from_utf8_lossy(&request);
     let path = text.split(' ').nth(1).unwrap_or_default();
     if path.starts_with("/hang") {
-        // Until the prober gives up.
+        // Block until the prober disconnects.
         talk.hear(&mut Vec::new()).await?;
         return Ok(());
     }
+
     let mut delays = path.split('/').skip(2).map_while(|text| text.parse().ok());
     let mut delay = || Duration::from_micros(delays.next().unwrap_or(0));
     let (processing, transfer) = (delay(), delay());
@@ -48,6 +51,7 @@ pub(super) async fn answer(
         let last = talk.say(REST).await?;
         [tls, first.saturating_sub(asked), last.saturating_sub(first)]
     };
+
     let check = text.lines().find_map(|line| {
         let (name, value) = line.split_once(": ")?;
         name.eq_ignore_ascii_case("x-hyperverge-check").then_some(value)
@@ -56,14 +60,14 @@ pub(super) async fn answer(
     Ok(())
 }
 
-/// A connection, with TLS above it or without.
+/// A TCP connection with optional TLS.
 struct Talk {
     stream: TcpStream,
     session: Option<ServerConnection>,
 }
 
 impl Talk {
-    /// In TLS, answers the client's greeting; how long that took.
+    /// Responds to the `ClientHello` after a delay and returns the time taken, or zero without TLS.
     async fn greet(&mut self) -> io::Result<Duration> {
         if self.session.is_none() {
             return Ok(Duration::ZERO);
@@ -73,7 +77,7 @@ impl Talk {
         Ok(self.write().await?.saturating_sub(greeted))
     }
 
-    /// Appends the next of what is said to `heard`; when it came.
+    /// Appends the next application data to `buf` and returns its arrival time.
     async fn hear(&mut self, heard: &mut Vec<u8>) -> io::Result<Duration> {
         let before = heard.len();
         loop {
@@ -85,7 +89,7 @@ impl Talk {
         }
     }
 
-    /// Says `bytes`; when they were handed over.
+    /// Sends `bytes` and returns the time at which they were handed to the kernel.
     async fn say(&mut self, bytes: &[u8]) -> io::Result<Duration> {
         match &mut self.session {
             Some(session) => session.writer().write_all(bytes)?,
@@ -98,7 +102,7 @@ impl Talk {
         self.write().await
     }
 
-    /// Reads once; of TLS only what was said in it is appended.
+    /// Reads from the socket once, appending only application data to `buf`.
     async fn read(&mut self, heard: &mut Vec<u8>) -> io::Result<Duration> {
         let (stream, mut room) = (&self.stream, [0; 4_096]);
         let read = || stamped::receive(stream, &mut room);
@@ -108,6 +112,7 @@ impl Talk {
             heard.extend_from_slice(bytes);
             return Ok(came.at);
         };
+
         let mut rest = bytes;
         while !rest.is_empty() {
             session.read_tls(&mut rest)?;
@@ -119,7 +124,7 @@ impl Talk {
         }
     }
 
-    /// Writes what TLS has to say; when it was handed over.
+    /// Sends pending TLS records and returns the time at which they were handed to the kernel.
     async fn write(&mut self) -> io::Result<Duration> {
         let mut flight = Vec::new();
         while let Some(session) = self.session.as_mut().filter(|session| session.wants_write()) {

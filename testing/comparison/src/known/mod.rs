@@ -1,12 +1,13 @@
-//! A target that knows how long it took: it answers `GET /after/…/…/` after so many
-//! microseconds, and the rest of its answer after so many more; over TLS its
-//! part of the handshake takes [`TLS`], and looking up one of its names
-//! [`RESOLVE`]. It never answers `/hang`, and on its end writes what it did.
+//! A server that responds after known delays and records its own timings.
 //!
-//! Its truth goes from when the kernel took in what asked for something (the
-//! stamp of the packet, see `stamped.rs`) to when the answer was handed to the
-//! kernel. How late it woke itself is its own time, as it is of any target, and
-//! not charged to whoever asks.
+//! `GET /after/<processing>/<transfer>/` sends the first byte after `processing` microseconds, and
+//! the rest after a further `transfer` microseconds. TLS handshakes are delayed by [`TLS_DELAY`],
+//! and DNS lookups by [`DNS_DELAY`]. Requests for `/hang` never get a response. The timings are
+//! written to a file on shutdown.
+//!
+//! Each timing runs from the kernel's receive timestamp (see `timestamps.rs`) until the response is
+//! handed to the kernel. The server's own scheduling delay therefore counts as target time, as it
+//! would for a real target, rather than as an error of the prober.
 
 mod answer;
 mod names;
@@ -25,37 +26,38 @@ use std::sync::{Arc, Mutex, PoisonError};
 use std::time::Duration;
 use tokio::net::{TcpListener, TcpSocket, TcpStream, UdpSocket};
 
-/// On each of `monitors::address`.
+/// The plain HTTP port, which is open on every `monitors::address`.
 pub(crate) const PORT: u16 = 8_082;
-/// The same over TLS.
+/// The HTTPS port, which is open on every `monitors::address`.
 pub(crate) const TLS_PORT: u16 = 8_444;
-/// Where it answers for names, on port 53.
+/// The address on which the DNS server listens, on port 53.
 pub(crate) const NAME_SERVER: Ipv4Addr = Ipv4Addr::new(127, 0, 0, 18);
-/// What [`NAME_SERVER`] knows: `m7.known.test` is the address of monitor 7.
+/// The zone served by [`NAME_SERVER`]. For example, `m7.known.test` resolves to the address of
+/// monitor 7.
 pub(crate) const DOMAIN: &str = "known.test";
-/// From a client's greeting to the server's.
+/// Delay between the TLS `ClientHello` and `ServerHello`.
 pub(crate) const TLS: Duration = Duration::from_millis(30);
-/// From a question to the name server to its answer.
+/// Delay between a DNS query and its response.
 pub(crate) const RESOLVE: Duration = Duration::from_millis(25);
 
 #[derive(Debug, clap::Args)]
 pub(crate) struct Arguments {
-    /// Where to write what was done, at the end.
+    /// File to write the timings to on shutdown.
     log: PathBuf,
-    /// The certificate to show, PEM.
+    /// PEM file containing the server certificate.
     certificate: PathBuf,
-    /// The key to it, PEM.
+    /// PEM file containing the private key.
     key: PathBuf,
 }
 
-/// The target as a process of its own.
+/// A handle to the delay server's process.
 #[derive(Debug)]
 pub(crate) struct Known {
     program: Program,
     log: PathBuf,
 }
 
-/// How long it took for one request, milliseconds.
+/// The server's timings for one request, in milliseconds.
 #[derive(Debug, Clone, Copy)]
 pub(crate) struct Times {
     pub(crate) tls: f64,
@@ -63,20 +65,20 @@ pub(crate) struct Times {
     pub(crate) transfer: f64,
 }
 
-/// One question to the name server.
+/// The server's timing for one DNS query.
 #[derive(Debug, Clone, Copy)]
 pub(crate) struct Question {
-    /// When it came, Unix microseconds.
+    /// When the query arrived, in microseconds since the Unix epoch.
     pub(crate) at_us: i64,
     pub(crate) took_ms: f64,
 }
 
-/// Everything it did.
+/// All timings recorded by the delay server.
 #[derive(Debug, Default)]
 pub(crate) struct Truth {
-    /// By the check's id, or the path of a request without one.
+    /// Request timings keyed by check ID, or by path for requests without a check ID.
     pub(crate) requests: BTreeMap<String, Times>,
-    /// By the name that was asked for.
+    /// DNS query timings, keyed by the queried name.
     pub(crate) questions: BTreeMap<String, Vec<Question>>,
 }
 
@@ -96,7 +98,7 @@ impl Known {
         anyhow::bail!("the target with known delays does not answer")
     }
 
-    /// Ends it; what it did.
+    /// Stops the server and returns its recorded timings.
     pub(crate) async fn stop(self) -> anyhow::Result<Truth> {
         self.program.terminate().await?;
         let mut truth = Truth::default();
@@ -108,7 +110,7 @@ impl Known {
 }
 
 impl Truth {
-    /// Takes in a line of [`Log`].
+    /// Parses a line written by [`TimingLog`] and records it.
     fn read(&mut self, line: &str) -> Option<()> {
         let mut words = line.split(' ');
         let (what, key) = (words.next()?, words.next()?.to_owned());
@@ -124,8 +126,8 @@ impl Truth {
     }
 }
 
-/// Lines of: `request`, key, and the microseconds of TLS, processing and transfer; or
-/// `question`, name, and the microseconds at which it came and that it took.
+/// An in-memory log with lines of the form `request <key> <tls> <processing> <transfer>` or
+/// `question <name> <received at> <duration>`. Times are in microseconds.
 #[derive(Debug, Clone, Default)]
 struct Log(Arc<Mutex<String>>);
 
@@ -143,7 +145,7 @@ impl Log {
     }
 }
 
-/// Answers until it is ended from outside.
+/// Serves requests until the process is terminated.
 pub(crate) fn run(arguments: &Arguments) -> anyhow::Result<()> {
     let runtime = tokio::runtime::Builder::new_current_thread().enable_all().build()?;
     let log = Log::default();
@@ -154,13 +156,16 @@ pub(crate) fn run(arguments: &Arguments) -> anyhow::Result<()> {
             serve(listen((address, PORT).into())?, None, log.clone());
             serve(listen((address, TLS_PORT).into())?, Some(Arc::clone(&tls)), log.clone());
         }
+
         let names = UdpSocket::bind((NAME_SERVER, 53)).await?;
         stamped::ask(&names)?;
         tokio::spawn(names::answer(Arc::new(names), log.clone()));
+
         let mut end = tokio::signal::unix::signal(tokio::signal::unix::SignalKind::terminate())?;
         end.recv().await;
         anyhow::Ok(())
     })?;
+
     let log = log.0.lock().unwrap_or_else(PoisonError::into_inner);
     Ok(std::fs::write(&arguments.log, log.as_bytes())?)
 }
@@ -168,7 +173,7 @@ pub(crate) fn run(arguments: &Arguments) -> anyhow::Result<()> {
 fn listen(address: SocketAddr) -> anyhow::Result<TcpListener> {
     let socket = TcpSocket::new_v4()?;
     socket.set_reuseaddr(true)?;
-    // What is accepted from it inherits both.
+    // Accepted sockets inherit `TCP_NODELAY` and timestamping from the listener.
     socket.set_nodelay(true)?;
     stamped::ask(&socket)?;
     socket.bind(address)?;
@@ -180,14 +185,15 @@ fn serve(listener: TcpListener, tls: Option<Arc<ServerConfig>>, log: Log) {
         while let Ok((stream, _)) = listener.accept().await {
             let (tls, log) = (tls.clone(), log.clone());
             tokio::spawn(async move {
-                // A prober that went away is no matter of the target's.
+                // Errors are ignored, because a prober may disconnect at any time.
                 let _gone = answer::answer(stream, tls, &log).await;
             });
         }
     });
 }
 
-/// TLS 1.3 without tickets: a handshake is two flights, and none follows.
+/// Configures TLS 1.3 without session tickets, so that no messages follow the two handshake
+/// flights.
 fn config(arguments: &Arguments) -> anyhow::Result<Arc<ServerConfig>> {
     let chain = CertificateDer::pem_file_iter(&arguments.certificate)?.collect::<Result<_, _>>()?;
     let key = PrivateKeyDer::from_pem_file(&arguments.key)?;

@@ -1,6 +1,7 @@
-//! A name server that takes its time: `m7.known.test` is the address of monitor 7.
+//! A DNS server with a fixed response delay. `m7.known.test` resolves to the address of monitor 7.
 //!
-//! Just enough of RFC 1035 for a stub resolver: one question, one address or none.
+//! This implements just enough of RFC 1035 for a stub resolver: one question per query, and at most
+//! one address per response.
 
 use super::{DOMAIN, Log, RESOLVE, stamped};
 use crate::{clock, monitors};
@@ -12,7 +13,7 @@ use tokio::net::UdpSocket;
 const HEADER_BYTES: usize = 12;
 const TYPE_A: u16 = 1;
 
-/// Answers for as long as `socket` can be read.
+/// Responds to queries until reading from `socket` fails.
 pub(super) async fn answer(socket: Arc<UdpSocket>, log: Log) {
     let mut buffer = [0; 512];
     loop {
@@ -31,10 +32,10 @@ pub(super) async fn answer(socket: Arc<UdpSocket>, log: Log) {
     }
 }
 
-/// What somebody wants to know.
+/// A parsed DNS query.
 #[derive(Debug)]
 struct Question {
-    /// Header and question, as they came.
+    /// The raw header and question section.
     bytes: Vec<u8>,
     name: String,
     kind: u16,
@@ -53,6 +54,7 @@ impl Question {
             }
             labels.push(String::from_utf8_lossy(label).to_ascii_lowercase());
         }
+
         let (kind, rest) = rest.split_first_chunk()?;
         let length = message.len() - rest.get(2..)?.len();
         let (bytes, name) = (message[..length].to_vec(), labels.join("."));
@@ -68,13 +70,13 @@ impl Question {
     fn answer(&self) -> Vec<u8> {
         let address = self.address();
         let mut answer = self.bytes.clone();
-        // An answer, with authority; recursion as it was desired, and available.
+        // Flags: authoritative response, recursion desired as in the query, recursion available.
         answer[2] = 0x84 | (self.bytes[2] & 1);
         answer[3] = 0x80;
-        // One question, the addresses there are, nothing else.
+        // Section counts: one question, zero or one answer, and no other records.
         answer[4..HEADER_BYTES].copy_from_slice(&[0, 1, 0, address.is_some().into(), 0, 0, 0, 0]);
         if let Some(address) = address {
-            // The name of the question, A, IN, a second to live, four bytes.
+            // Answer: pointer to the question's name, type A, class IN, one-second TTL, length 4.
             answer.extend([0xc0, HEADER_BYTES as u8, 0, 1, 0, 1, 0, 0, 0, 1, 0, 4]);
             answer.extend(address.octets());
         }
@@ -93,7 +95,7 @@ mod tests {
             message.extend(label.as_bytes());
         }
         message.extend([0, 0, kind, 0, 1]);
-        // What comes behind, such as EDNS, is not looked at.
+        // Append an EDNS record, which the parser must ignore.
         message.extend([0, 0, 41, 4, 0, 0, 0, 0, 0, 0, 0]);
         message
     }

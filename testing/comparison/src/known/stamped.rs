@@ -1,4 +1,4 @@
-//! Reads that say when the kernel took the bytes in, by the wall clock.
+//! Socket reads that return the kernel's wall-clock receive timestamp.
 
 use nix::cmsg_space;
 use nix::sys::socket::{ControlMessageOwned, MsgFlags, SockaddrStorage, recvmsg};
@@ -9,22 +9,23 @@ use std::net::{SocketAddr, SocketAddrV4};
 use std::os::fd::{AsFd, AsRawFd};
 use std::time::Duration;
 
-/// What one read brought.
+/// Metadata for one socket read.
 #[derive(Debug, Clone, Copy)]
 pub(super) struct Heard {
     pub(super) bytes: usize,
-    /// Since the Unix epoch.
+    /// When the kernel received the data, relative to the Unix epoch.
     pub(super) at: Duration,
-    /// The sender, on a socket that is not connected.
+    /// The sender's address, for unconnected sockets.
     pub(super) from: Option<SocketAddr>,
 }
 
-/// Asks for stamps, before anything comes.
+/// Enables receive timestamps. Call this before any data arrives.
 pub(super) fn ask(socket: &impl AsFd) -> nix::Result<()> {
     setsockopt(socket, sockopt::ReceiveTimestampns, &true)
 }
 
-/// One `recvmsg(2)`. Bytes without a stamp would have no truth, and are an error.
+/// Calls `recvmsg(2)` once. Returns an error if the data has no timestamp, because it could not be
+/// timed.
 pub(super) fn receive(socket: &impl AsRawFd, buffer: &mut [u8]) -> io::Result<Heard> {
     let mut beside = cmsg_space!(TimeSpec);
     let mut room = [IoSliceMut::new(buffer)];
@@ -37,6 +38,7 @@ pub(super) fn receive(socket: &impl AsRawFd, buffer: &mut [u8]) -> io::Result<He
     if got.bytes == 0 {
         return Err(io::ErrorKind::UnexpectedEof.into());
     }
+
     let stamp = got.cmsgs()?.find_map(|message| match message {
         ControlMessageOwned::ScmTimestampns(at) => Some(Duration::from(at)),
         _ => None,

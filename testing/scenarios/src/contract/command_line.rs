@@ -1,4 +1,4 @@
-//! The subcommands and flags that the programs' `--help` lists.
+//! Extracts subcommands and flags from the binaries' `--help` output.
 
 use anyhow::{Context, Result, ensure};
 use std::collections::BTreeSet;
@@ -7,7 +7,7 @@ use std::process::Command;
 
 const PROGRAMS: [&str; 3] = ["hyperverge", "hyperverge-agent", "hyperverge-control-plane"];
 
-/// One line for each subcommand, and for each of its arguments and flags, of the programs in `folder`.
+/// Returns one line for each subcommand, argument and flag of the binaries in `dir`.
 pub fn command_lines(folder: &Path) -> Result<BTreeSet<String>> {
     let mut lines = BTreeSet::new();
     for program in PROGRAMS {
@@ -26,6 +26,7 @@ fn describe(
     let ran = ran.with_context(|| format!("starting {}", program.display()))?;
     ensure!(ran.status.success(), "{words} --help ended with {}", ran.status);
     lines.insert(words.to_owned());
+
     let help = String::from_utf8(ran.stdout)?;
     for (section, name) in entries(&help) {
         if name == "help" {
@@ -41,7 +42,7 @@ fn describe(
     Ok(())
 }
 
-/// The sections of a help text and the names in them.
+/// Parses help text into `(section, name)` pairs.
 fn entries(help: &str) -> Vec<(&str, String)> {
     let (mut section, mut arguments) = ("", 0);
     let mut entries = Vec::new();
@@ -50,12 +51,14 @@ fn entries(help: &str) -> Vec<(&str, String)> {
             section = line;
             continue;
         }
-        // Names are indented less than their descriptions, and two blanks end them.
+
+        // Names are indented less than their descriptions, and are followed by two spaces.
         let indent = line.len() - line.trim_start().len();
         let name = line.trim_start().split("  ").next().unwrap_or_default();
         if section.is_empty() || name.is_empty() || !(2..=6).contains(&indent) {
             continue;
         }
+
         if section == "Commands:" {
             entries.push((section, name.to_owned()));
         } else if name.starts_with('-') {
@@ -68,7 +71,8 @@ fn entries(help: &str) -> Vec<(&str, String)> {
     entries
 }
 
-/// The long form, and whether it takes a value. What help calls the value may change.
+/// Reduces a flag to its long form and whether it takes a value, since the value's placeholder may
+/// change.
 fn flag(name: &str) -> String {
     let long = name.split_once(", ").map_or(name, |(_short, long)| long);
     match long.split_once(' ') {

@@ -1,4 +1,4 @@
-//! The list of commands in the manual, from the help of the programs.
+//! Generates the command reference from the binaries' help output.
 
 use anyhow::{Context, Result};
 use std::collections::BTreeMap;
@@ -6,15 +6,16 @@ use std::fmt::Write;
 use std::path::Path;
 use std::process::Command;
 
-/// The page that has the list between its marks.
+/// The page that contains the generated list, between two marker comments.
 pub const COMMANDS_PAGE: &str =
     concat!(env!("CARGO_MANIFEST_DIR"), "/../../docs/reference/commands.md");
 const MARKS: (&str, &str) = ("<!-- commands -->\n", "<!-- /commands -->");
 
-/// The text of [`COMMANDS_PAGE`] with the commands of the programs in `folder`.
+/// Returns the contents of [`COMMANDS_PAGE`], updated with the commands of the binaries in `dir`.
 ///
 /// # Errors
-/// If a program does not run, or the page lacks a mark.
+///
+/// Fails if a binary can't be run or the page is missing a marker.
 pub fn commands_page(folder: &Path) -> Result<String> {
     let page = std::fs::read_to_string(COMMANDS_PAGE)?;
     let (before, rest) = page.split_once(MARKS.0).context("the mark before the commands")?;
@@ -32,6 +33,7 @@ fn list(folder: &Path) -> Result<String> {
             subcommands.extend(words.next().map(|name| format!("`{name}`")));
         }
     }
+
     let mut list = String::new();
     for (program, commands) in programs {
         writeln!(list, "\n## {program}\n")?;

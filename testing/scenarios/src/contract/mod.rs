@@ -1,4 +1,4 @@
-//! Names that users rely on, as lines that two versions can be compared by.
+//! Describes the public CLI and API surface in a form that can be compared between versions.
 
 mod command_line;
 mod command_list;

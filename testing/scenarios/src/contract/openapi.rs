@@ -1,20 +1,21 @@
-//! What a client of one OpenAPI document would miss in another.
+//! Detects breaking changes between two OpenAPI documents.
 //!
-//! Additions are welcome: paths, optional parameters, fields of answers. A schema is compared by the place
-//! where clients meet it, so the names of schemas do not matter.
+//! New paths, optional parameters and response fields are allowed. Schemas are compared where they
+//! are used, so their names don't matter.
 
 use super::schema::{Shape, shape};
 use serde_json::Value;
 use std::collections::BTreeSet;
 
-/// Who writes a value decides what may change in it.
+/// Whether a value is sent by the client or the server, which determines the changes that are
+/// compatible.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
 enum Direction {
     Request,
     Response,
 }
 
-/// Everything in `released` that is missing in `today`, and so breaks its clients.
+/// Describes every change from `released` to `current` that would break existing clients.
 pub fn removals(released: &Value, today: &Value) -> Vec<String> {
     let mut comparison = Comparison { released, today, seen: BTreeSet::new(), found: Vec::new() };
     for (path, item) in members(&released["paths"]) {
@@ -32,7 +33,7 @@ pub fn removals(released: &Value, today: &Value) -> Vec<String> {
 struct Comparison<'a> {
     released: &'a Value,
     today: &'a Value,
-    /// Pairs of named schemas that were compared already. Schemas can contain themselves.
+    /// Pairs of named schemas that have already been compared. This stops infinite recursion.
     seen: BTreeSet<(String, String, Direction)>,
     found: Vec<String>,
 }
@@ -54,8 +55,8 @@ impl Comparison<'_> {
         for (status, answer) in members(old) {
             let now: Vec<_> = match new.get(status) {
                 Some(now) => vec![(status, now)],
-                // It spoke for every status without an answer of its own. 304 goes only to those who
-                // ask for it with `If-None-Match`.
+                // `default` covered every status without its own response. Ignore 304, which is
+                // only sent to clients that use `If-None-Match`.
                 None if status == "default" => members(new)
                     .filter(|(status, _)| old.get(status).is_none() && *status != "304")
                     .collect(),
@@ -79,6 +80,7 @@ impl Comparison<'_> {
             let same = |one: &&Value| one["name"] == wanted["name"] && one["in"] == wanted["in"];
             parameters.iter().find(same).cloned()
         };
+
         for parameter in &old {
             let place = format!("{place} parameter {}", text(&parameter["name"]));
             match find(&new, parameter) {
@@ -88,6 +90,7 @@ impl Comparison<'_> {
                 None => self.found.push(format!("{place} is gone")),
             }
         }
+
         for parameter in new.iter().filter(|parameter| parameter["required"] == true) {
             if find(&old, parameter).is_none_or(|before| before["required"] != true) {
                 let name = text(&parameter["name"]);
@@ -111,6 +114,7 @@ impl Comparison<'_> {
         {
             return;
         }
+
         let (old, new) = (shape(self.released, old), shape(self.today, new));
         self.values(place, &old, &new, direction);
         for (name, field) in &old.fields {
@@ -120,12 +124,13 @@ impl Comparison<'_> {
                 None => self.found.push(format!("{place} is gone")),
             }
         }
+
         let (surer, less_sure, what) = match direction {
             Direction::Request => (&new, &old, "was optional and is required"),
             Direction::Response => (&old, &new, "was always there and may be absent"),
         };
         for name in surer.required.difference(&less_sure.required) {
-            // A field that is gone was named above.
+            // Removed fields have already been reported.
             if new.fields.contains_key(name) {
                 self.found.push(format!("{place} .{name} {what}"));
             }
@@ -135,7 +140,8 @@ impl Comparison<'_> {
         }
     }
 
-    /// A request may still have every type and word that it could have; an answer has no new type.
+    /// Checks that requests still accept all previous types and enum values, and that responses
+    /// have no new types.
     fn values(&mut self, place: &str, old: &Shape, new: &Shape, direction: Direction) {
         let (all, some) = match direction {
             Direction::Request => (&new.types, &old.types),
@@ -152,7 +158,7 @@ impl Comparison<'_> {
     }
 }
 
-/// What a reference to a shared answer leads to; everything else is itself.
+/// Resolves a `$ref` to a shared response. Any other value is returned unchanged.
 fn resolve<'a>(document: &'a Value, answer: &'a Value) -> &'a Value {
     let target = answer["$ref"].as_str().and_then(|target| target.strip_prefix('#'));
     target.and_then(|target| document.pointer(target)).unwrap_or(answer)

@@ -1,24 +1,24 @@
-//! A JSON schema as far as clients depend on it.
+//! Reduces a JSON schema to the properties that clients depend on.
 
 use serde_json::Value;
 use std::collections::{BTreeMap, BTreeSet};
 
-/// References that lead from one schema to the next.
+/// Maximum depth to which references are followed.
 const REFERENCES: usize = 16;
 
-/// References, `allOf` and alternatives are merged into one.
+/// A schema with its references, `allOf` parts and alternatives merged.
 #[derive(Debug, Default)]
 pub(super) struct Shape {
-    /// Empty: any type.
+    /// The allowed types. Empty means any type.
     pub(super) types: BTreeSet<String>,
-    /// Empty: any value of its type.
+    /// The allowed enum values. Empty means any value.
     pub(super) words: BTreeSet<String>,
     pub(super) fields: BTreeMap<String, Value>,
     pub(super) required: BTreeSet<String>,
     pub(super) items: Option<Value>,
 }
 
-/// The shape of `schema`, whose references lead into `document`.
+/// Flattens `schema`, resolving its references against `document`.
 pub(super) fn shape(document: &Value, schema: &Value) -> Shape {
     follow(document, schema, REFERENCES)
 }
@@ -31,6 +31,7 @@ fn follow(document: &Value, schema: &Value, references: usize) -> Shape {
     if let Some(target) = schema["$ref"].as_str().and_then(|target| target.strip_prefix('#')) {
         return document.pointer(target).map(deeper).unwrap_or_default();
     }
+
     let mut shape = Shape {
         types: strings(&schema["type"]),
         words: list(&schema["enum"]).map(ToString::to_string).collect(),
@@ -43,9 +44,10 @@ fn follow(document: &Value, schema: &Value, references: usize) -> Shape {
         shape.required.extend(part.required.iter().cloned());
         shape.merge(part);
     }
+
     for alternatives in [&schema["oneOf"], &schema["anyOf"]] {
         let alternatives: Vec<_> = list(alternatives).map(deeper).collect();
-        // A client that reads one of several objects can rely only on the fields that all of them have.
+        // A field is only guaranteed if every object alternative requires it.
         let objects = alternatives.iter().filter(|one| !one.fields.is_empty());
         let common = objects.map(|one| one.required.clone()).reduce(|all, one| &all & &one);
         shape.required.extend(common.unwrap_or_default());
@@ -63,7 +65,7 @@ impl Shape {
     }
 }
 
-/// A string, or a list of strings.
+/// Converts a string or an array of strings to a set.
 fn strings(value: &Value) -> BTreeSet<String> {
     let one = value.as_str().map(str::to_owned);
     one.into_iter().chain(list(value).filter_map(Value::as_str).map(str::to_owned)).collect()

@@ -1,4 +1,4 @@
-//! API requests and waits that are shared by several formats.
+//! API helpers shared by the fixtures for several storage formats.
 
 use crate::Bed;
 use anyhow::{Result, ensure};
@@ -9,14 +9,14 @@ use std::time::Duration;
 
 pub(super) const WITHIN: Duration = Duration::from_secs(90);
 
-/// The items of a list of the API.
+/// Returns the items from a list endpoint.
 pub(super) async fn items(bed: &Bed, path: &str) -> Result<Vec<Value>> {
     let mut page: Value = bed.client.get(path).await?;
     Ok(serde_json::from_value(page["items"].take())?)
 }
 
-/// Resolves the monitor's incident immediately. After a target change, the recovery notification
-/// would wait for the history.
+/// Pauses a monitor, which resolves its incident immediately. Changing the target instead would
+/// delay the recovery notification until the history is updated.
 pub(super) async fn pause(bed: &Bed, name: &str) -> Result<()> {
     let path = format!("monitors/{}", bed.id_of("monitors", name).await?);
     bed.client.patch::<Value>(&path, &json!({ "enabled": false })).await?;
@@ -40,15 +40,15 @@ pub(super) async fn until_outcome(
     .await
 }
 
-/// The monitor's only incident.
+/// Returns the monitor's incident, or an error unless there is exactly one.
 pub(super) async fn incident_of(bed: &Bed, name: &str) -> Result<Incident> {
     let mut incidents = bed.incidents_of(&bed.id_of("monitors", name).await?).await?;
     ensure!(incidents.len() == 1, "{name} must have one incident: {incidents:?}");
     Ok(incidents.remove(0))
 }
 
-/// Waits until the channel has accepted exactly `kinds` about `incident`, before and after the upgrade
-/// together. Any other notification is an error at once.
+/// Waits until `channel` has accepted exactly the given `kinds` of notification for `incident`,
+/// including any sent before the upgrade. Fails immediately on any other notification.
 pub(super) async fn until_sent(
     bed: &Bed,
     incident: &str,

@@ -1,4 +1,5 @@
-//! Makes what format 2 stores besides: people, tokens, a status page, a job and a flow.
+//! Creates the data that is new in format 2: users, API tokens, a status page, a heartbeat monitor
+//! and a flow.
 
 use super::{OUTAGE, REGIONS};
 use crate::Bed;
@@ -10,25 +11,25 @@ use serde::{Deserialize, Serialize};
 use serde_json::{Value, json};
 use std::time::Duration;
 
-/// An admin who still has an account.
+/// An admin whose account remains active.
 pub const ADMIN: &str = "admin@example.com";
-/// The recording removes this admin.
+/// An admin who is removed during the recording.
 const FORMER_ADMIN: &str = "former@example.com";
 const SUBSCRIBER: &str = "customer@example.com";
 const WITHIN: Duration = Duration::from_secs(60);
 
-/// What people and programs hold, and bring back after an upgrade.
+/// Credentials issued before an upgrade, which clients present again afterwards.
 #[derive(Debug, Clone, Serialize, Deserialize)]
 pub struct Credentials {
-    /// An API token that a token of [`ADMIN`] created.
+    /// An API token created with another token that belongs to [`ADMIN_EMAIL`].
     pub token_of_token: String,
-    /// The same for the removed admin.
+    /// An API token created with another token that belonged to the removed admin.
     pub token_of_former_admin: String,
-    /// The path at which the job reports.
+    /// The path of the heartbeat monitor's ping URL.
     pub ping_path: String,
 }
 
-/// Adds to what [`super::furnish()`] made.
+/// Adds format 2 data to the installation created by [`super::populate()`].
 pub async fn furnish_format_2(bed: &Bed) -> Result<Credentials> {
     make_status_page(bed).await?;
     subscribe(bed).await?;
@@ -46,6 +47,7 @@ async fn make_status_page(bed: &Bed) -> Result<()> {
         "groups": [{ "name": "Shop", "parts": [part] }],
     });
     bed.client.post::<Value>("status-pages", &page).await?;
+
     let update = json!({ "state": "looking", "text": "We are looking into it." });
     let post = json!({
         "page": "acme", "kind": "incident", "title": "Payments fail", "parts": ["Checkout"], "updates": [update],
@@ -63,7 +65,7 @@ async fn subscribe(bed: &Bed) -> Result<()> {
         Ok(link.map_or(Seen::NotYet(format!("{} mails", mails.len())), Seen::Yes))
     })
     .await?;
-    // The link is on the page's own host.
+    // The link uses the page's custom domain, so its path lacks the `/status` prefix.
     post_form(bed, &format!("/status{path}"), "").await
 }
 
@@ -78,7 +80,7 @@ async fn make_flow(bed: &Bed) -> Result<()> {
     Ok(())
 }
 
-/// Returns the path at which the job reports. It has reported once.
+/// Creates a heartbeat monitor, pings it once and returns its ping path.
 async fn make_job(bed: &Bed) -> Result<String> {
     let job = json!({ "name": "backup", "kind": "heartbeat", "target": "backup" });
     let job = bed.client.create_monitor(&job).await?;
@@ -93,13 +95,15 @@ pub(super) async fn ping_path(bed: &Bed, monitor_id: &str) -> Result<String> {
     path_of(&text(&heartbeat, "url")?)
 }
 
-/// Invites an admin, whose token creates another token. Returns the admin's id and that token.
+/// Invites an admin and uses their API token to create a second token. Returns the admin's ID and
+/// the second token.
 async fn make_admin(bed: &Bed, email: &str) -> Result<(String, String)> {
     let invited = bed.client.post("people", &json!({ "email": email, "role": "admin" })).await?;
     let link = text(&invited, "invitation")?;
     let (_, token) = link.split_once('#').context("a link without a token")?;
     let joining = json!({ "token": token, "password": OWNER.1 });
     let session = bed.client.post("auth/join", &joining).await?;
+
     let bearer = |token| anyhow::Ok(Client::with_token(&bed.control_plane.url(), token)?);
     let mut token = text(&session, "access_token")?;
     let id = text(&bearer(token.clone())?.get("me").await?, "id")?;
@@ -110,7 +114,7 @@ async fn make_admin(bed: &Bed, email: &str) -> Result<(String, String)> {
     Ok((id, token))
 }
 
-/// Posts to a path outside the API, as a browser or a job does.
+/// Posts a form to a path outside the API, as a browser or cron job would.
 pub async fn post_form(bed: &Bed, path: &str, form: &str) -> Result<()> {
     let client = reqwest::Client::builder().no_proxy().build()?;
     let request = client.post(format!("{}{path}", bed.control_plane.url())).body(form.to_owned());

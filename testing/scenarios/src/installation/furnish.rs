@@ -1,4 +1,4 @@
-//! Makes one of everything that an installation of format 1 stores.
+//! Creates one of each kind of object that format 1 stores.
 
 use super::{REGIONS, TARGETS};
 use crate::{Bed, EMAIL_CHANNEL, WEBHOOK_CHANNEL, clock, targets};
@@ -9,18 +9,19 @@ use hyperverge_cli::wait::{Seen, until};
 use serde_json::{Value, json};
 use std::time::Duration;
 
-/// The monitor whose incident is resolved.
+/// The monitor whose incident resolves during the recording.
 pub const OUTAGE: &str = "checkout";
-/// The monitor whose incident is still open.
+/// The monitor whose incident stays open.
 const LASTING: &str = "ledger";
-/// Its receiver is gone, so its notifications are dead letters.
+/// A channel whose receiver returns HTTP 410, so that its notifications become dead letters.
 const RETIRED_CHANNEL: &str = "retired";
-/// Nobody listens there. In a network of its own, so that it shares no cause with the other targets.
+/// An address with no listener. It is in a separate network so that its incident isn't grouped with
+/// others.
 const UNSERVED: &str = "127.84.0.1:1";
 const WITHIN: Duration = Duration::from_secs(60);
 
-/// Makes channels, routes, a silence, a maintenance window, monitors of every kind, an incident that
-/// resolves and one that stays open.
+/// Creates channels, routes, a silence, a maintenance window, monitors of every kind, a resolved
+/// incident and an open incident.
 pub async fn furnish(bed: &Bed) -> Result<()> {
     bed.make_channels().await?;
     make_retired_channel(bed).await?;
@@ -53,12 +54,13 @@ async fn make_routes(bed: &Bed) -> Result<()> {
     Ok(())
 }
 
-/// One of each kind, with many options. Answers the id of [`OUTAGE`].
+/// Creates a monitor of each kind, with many options set. Returns the ID of [`RECOVERED_MONITOR`].
 async fn make_monitors(bed: &Bed) -> Result<String> {
     let (certificate, authority) = targets::tls(TARGETS, "mail.example.com")?;
     let greeting = targets::greeting(TARGETS)?;
     let name_server = targets::name_server(TARGETS)?;
     let channels = [WEBHOOK_CHANNEL, EMAIL_CHANNEL, RETIRED_CHANNEL];
+
     let http = json!({
         "regions": REGIONS, "notify": channels, "labels": { "team": "payments", "severity": "critical" },
         "http": {
@@ -68,7 +70,7 @@ async fn make_monitors(bed: &Bed) -> Result<String> {
         "expect": { "status": ["200"], "body_regex": "^ok", "latency": "1s" },
         "warn": { "latency": "900ms" },
         "assert": ["response.status == 200"],
-        // Several outages within minutes would be one flapping incident.
+        // Disable flap detection, which would merge outages a few minutes apart into one incident.
         "policy": {
             "quorum": "all", "fail_after": 2, "recover_after": 2, "stale_after": "2m", "flap": { "changes": 0 },
         },
@@ -91,6 +93,7 @@ async fn make_monitors(bed: &Bed) -> Result<String> {
         "dns": { "record": "A", "server": name_server.to_string(), "transport": "udp" },
         "expect": { "answers": ["192.0.2.7"], "answers_only": true, "ttl": "1m" },
     });
+
     let outage = bed.make_monitor(OUTAGE, "1s", http).await?;
     let mut monitors = vec![outage.clone()];
     for (name, more) in [("greeting", tcp), ("certificate", tls), ("router", icmp), ("zone", dns)] {
@@ -102,16 +105,18 @@ async fn make_monitors(bed: &Bed) -> Result<String> {
     Ok(outage)
 }
 
-/// The target fails everywhere and recovers. People acknowledge the incident and comment on it.
+/// Causes an outage in all regions, acknowledges and comments on the incident, and lets it resolve.
 async fn live_through_an_outage(bed: &Bed, monitor: &str) -> Result<()> {
     bed.target.set(Switch::BrokenForAll);
     let down = |incident: &Incident| incident.verdict == "down";
     let incident = bed.until_incident(monitor, "it is down", WITHIN, down).await?;
     bed.until_told(&incident.id.to_string(), &["opened"], WITHIN).await?;
+
     let path = format!("incidents/{}", incident.id);
     bed.client.post::<Value>(&format!("{path}/acknowledge"), &json!({})).await?;
     let comment = json!({ "text": "The database is full." });
     bed.client.post::<Value>(&format!("{path}/comments"), &comment).await?;
+
     bed.target.set(Switch::Good);
     let resolved = |incident: &Incident| incident.state == "resolved";
     bed.until_incident(monitor, "it is resolved", WITHIN, resolved).await?;
@@ -128,7 +133,8 @@ async fn until_dead_letter(bed: &Bed) -> Result<()> {
     .await
 }
 
-/// A target that nobody serves. A silence and a maintenance window delay the notification, and end.
+/// Opens an incident for an unreachable target. A silence and a maintenance window delay its alert
+/// until they are deleted.
 async fn leave_an_incident_open(bed: &Bed) -> Result<()> {
     let soon = clock::wall() + jiff::SignedDuration::from_hours(1);
     let hold = |text: &str| {
@@ -137,10 +143,12 @@ async fn leave_an_incident_open(bed: &Bed) -> Result<()> {
     };
     let silence: Value = bed.client.post("silences", &hold("comment")).await?;
     let window: Value = bed.client.post("maintenance-windows", &hold("name")).await?;
+
     let tcp = json!({ "kind": "tcp", "target": UNSERVED, "regions": REGIONS });
     let monitor = bed.make_monitor(LASTING, "2s", tcp).await?;
     let down = |incident: &Incident| incident.verdict == "down";
     let incident = bed.until_incident(&monitor, "it is down", WITHIN, down).await?;
+
     for (list, item) in [("silences", silence), ("maintenance-windows", window)] {
         let id = item["id"].as_str().context("no id")?;
         bed.client.delete(&format!("{list}/{id}")).await?;

@@ -1,7 +1,7 @@
-//! A small whole installation: made by one version, opened by another.
+//! A small but complete installation that is created by one version and opened by another.
 //!
-//! [`furnish()`] makes one of everything that an installation stores. [`pack()`] writes it into a folder
-//! with the answers of its API. [`open()`] starts from such a folder with other programs.
+//! [`populate()`] creates one of each kind of stored object. [`pack()`] saves the installation and
+//! its API responses to a directory. [`open()`] restores it with different binaries.
 
 mod api;
 mod format_2;
@@ -24,38 +24,40 @@ use serde::{Deserialize, Serialize};
 use serde_json::{Map, Value};
 use std::net::{IpAddr, Ipv4Addr};
 
-/// Where the targets of a recorded installation listen. Today's agents may not probe this address, so a
-/// test never reaches a program that happens to use an old target's port.
+/// The address of a recorded installation's targets. Upgraded agents aren't allowed to check it, so
+/// a test never reaches an unrelated process that reuses an old target's port.
 pub const TARGETS: IpAddr = IpAddr::V4(Ipv4Addr::new(127, 83, 0, 1));
-/// Where the targets listen after the upgrade.
+/// The address of the targets after the upgrade.
 const NEW_TARGETS: IpAddr = IpAddr::V4(Ipv4Addr::LOCALHOST);
-/// One agent each.
+/// The installation's regions, which have one agent each.
 pub const REGIONS: [&str; 2] = ["eu-west", "us-east"];
-/// What an installation needs to give the same answers again, whenever and on whatever port it is opened.
+/// Settings that keep API responses identical, regardless of when and on which port the
+/// installation is opened.
 pub const SETTINGS: [(&str, &str); 2] = [
     ("HYPERVERGE_SERVER__PUBLIC_URL", "https://hyperverge.example"),
     ("HYPERVERGE_RETENTION__RESULTS_DAYS", "3650"),
 ];
 
-/// The role that answers the API and changes nothing by itself.
+/// The role that serves the API without making any background changes.
 pub const API_ONLY: &str = "api";
 
 const RECORD_FILE: &str = "recorded.json";
 const DUMP_FILE: &str = "postgres.sql";
 
-/// What is known about a packed installation besides its files.
+/// Metadata saved alongside a packed installation's files.
 #[derive(Debug, Clone, Serialize, Deserialize)]
 pub struct Recorded {
-    /// What the webhook channel signs with.
+    /// The webhook channel's signing secret.
     pub webhook_secret: String,
-    /// Agents had no control plane from then on, and their spools hold what they saw. RFC 3339, as in the API.
+    /// When the control plane stopped, in RFC 3339 format. Later results are still in the agents'
+    /// spools.
     pub away_since: String,
-    /// When the agents stopped.
+    /// When the agents stopped, in RFC 3339 format.
     pub away_until: String,
-    /// Format 1 has none.
+    /// Recorded credentials, for format 2 and later.
     pub credentials: Option<Credentials>,
-    /// Present from format 4 on.
+    /// A recorded enrolment token, for format 4 and later.
     pub enrollment_token: Option<RecordedToken>,
-    /// The API's answers by path.
+    /// The recorded API responses, keyed by path.
     pub answers: Map<String, Value>,
 }

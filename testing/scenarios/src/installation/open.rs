@@ -1,4 +1,4 @@
-//! Opens a packed installation.
+//! Restores a packed installation.
 
 use super::{DUMP_FILE, RECORD_FILE, REGIONS, Recorded, SETTINGS};
 use crate::bed::{self, Setup};
@@ -12,14 +12,15 @@ use serde_json::{Value, json};
 use std::path::Path;
 use std::process::Command;
 
-/// Today's agents may reach the targets of the test, which are on 127.0.0.1, and no recorded target.
+/// Allows upgraded agents to reach the test's targets on 127.0.0.1, but not the recorded targets.
 const AGENT_ALLOWS: (&str, &str) = ("HYPERVERGE_EGRESS__ALLOW", "127.0.0.1/32");
-/// Corrections must outlast the default of 400 days. [`SETTINGS`] cannot say so, because format 1 lacks this key.
+/// Retains corrections for longer than the default 400 days. This isn't in [`SETTINGS`], because
+/// format 1 doesn't support the key.
 const KEEP_UPTIME: (&str, &str) = ("HYPERVERGE_RETENTION__UPTIME_DAYS", "3650");
 const ENROLLMENT_FILE: &str = "state/enrollment.json";
 
-/// Unpacks `archive` and prepares its control plane and its agents with the programs under test. Nothing of it
-/// runs yet.
+/// Unpacks `archive` and prepares its control plane and agents to run with the binaries under test,
+/// without starting them.
 pub async fn open(archive: &Path) -> Result<(Bed, Recorded)> {
     rustls::crypto::ring::default_provider().install_default().ok();
     let folder = tempfile::Builder::new().prefix("hyperverge-e2e-").tempdir()?;
@@ -30,6 +31,7 @@ pub async fn open(archive: &Path) -> Result<(Bed, Recorded)> {
     let setup = Setup { control_plane_env, ..Setup::default() };
     let mut place = bed::place(&setup, folder.path())?;
     place.agent_env.push((AGENT_ALLOWS.0.to_owned(), AGENT_ALLOWS.1.to_owned()));
+
     let dump = folder.path().join(DUMP_FILE);
     let mut postgres = None;
     if dump.exists() {
@@ -37,6 +39,7 @@ pub async fn open(archive: &Path) -> Result<(Bed, Recorded)> {
         database.run_script(&std::fs::read_to_string(&dump)?).await?;
         postgres = Some(database);
     }
+
     let receiver = Receiver::start(&folder.path().join("receiver")).await?;
     receiver.set_secret(WEBHOOK_CHANNEL, &recorded.webhook_secret)?;
     let control_plane = ControlPlane::prepare(&place, &receiver.smtp())?;
@@ -49,7 +52,7 @@ pub async fn open(archive: &Path) -> Result<(Bed, Recorded)> {
     Ok((bed, recorded))
 }
 
-/// What is known about the installation in `archive`.
+/// Reads the recording's metadata from `archive`.
 pub fn read_record(archive: &Path) -> Result<Recorded> {
     let folder = tempfile::tempdir()?;
     unpack(archive, folder.path())?;
@@ -69,7 +72,7 @@ fn unpack(archive: &Path, folder: &Path) -> Result<()> {
     Ok(())
 }
 
-/// Its control plane has another port than when it was enrolled, and nothing else differs.
+/// Prepares a recorded agent, changing only the control plane's address, which has a new port.
 fn open_agent(place: &Place, region: &str, link: &str) -> Result<Agent> {
     let path = place.dir.join(format!("agent-{region}")).join(ENROLLMENT_FILE);
     let text = std::fs::read(&path).with_context(|| format!("reading {}", path.display()))?;

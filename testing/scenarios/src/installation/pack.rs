@@ -1,4 +1,4 @@
-//! Writes an installation into a folder, with the answers of its API.
+//! Saves an installation and its API responses to a directory.
 
 use super::{API_ONLY, Credentials, DUMP_FILE, RECORD_FILE, Recorded, RecordedToken};
 use crate::{Bed, WEBHOOK_CHANNEL, answers, clock};
@@ -7,11 +7,12 @@ use std::path::Path;
 use std::process::Command;
 use std::time::Duration;
 
-/// Agents go on probing for this long after the control plane has stopped, so that their spools hold results.
+/// How long agents keep running after the control plane stops, so that their spools contain
+/// results.
 const AWAY: Duration = Duration::from_secs(6);
 
-/// Stops everything, records the answers of the control plane's API and copies its files, keys and
-/// database and the agents' state into `folder`.
+/// Stops the installation, records its API responses, and copies the control plane's files, keys
+/// and database and the agents' state to `dir`.
 pub async fn pack(
     bed: &mut Bed,
     credentials: Option<Credentials>,
@@ -20,12 +21,13 @@ pub async fn pack(
 ) -> Result<Recorded> {
     bed.control_plane.terminate().await?;
     let away_since = clock::timestamp();
-    // Not a wait for something: the absence itself.
+    // This sleep is the outage itself, so there is no condition to wait for.
     tokio::time::sleep(AWAY).await;
     let away_until = clock::timestamp();
     for agent in &mut bed.agents {
         agent.terminate().await?;
     }
+
     bed.control_plane.set_roles(Some(API_ONLY));
     bed.control_plane.start().await?;
     let answers = answers::record(&bed.client, &away_since).await?;
@@ -47,15 +49,17 @@ fn copy_files(bed: &Bed, folder: &Path) -> Result<()> {
     for name in names.chain(["control-plane".to_owned()]) {
         run(Command::new("cp").args(["--archive", &name]).arg(folder).current_dir(from))?;
     }
+
     if let Some(database) = &bed.postgres {
         let dump = folder.join(DUMP_FILE);
-        // Plain INSERTs, so that any client can load them.
+        // Use plain `INSERT` statements so that any client can load the dump.
         let options = ["--inserts", "--rows-per-insert=100", "--no-owner", "--no-privileges"];
-        // pg_dump does not know the parameters that sqlx adds to the URL.
+        // Strip the query parameters added by sqlx, which `pg_dump` doesn't recognise.
         let url = database.url();
         let url = url.split('?').next().unwrap_or_default();
         run(Command::new("pg_dump").args(options).arg("--file").arg(&dump).arg(url))?;
-        // Newer versions of pg_dump begin and end with a command of `psql`.
+        // Remove the `psql` meta-commands that newer versions of `pg_dump` add at the start and
+        // end.
         let text = std::fs::read_to_string(&dump)?;
         let sql: Vec<_> = text.lines().filter(|line| !line.starts_with('\\')).collect();
         std::fs::write(&dump, sql.join("\n") + "\n")?;

@@ -1,4 +1,4 @@
-//! The released versions, from `released/releases.txt`.
+//! Lists the released versions in `released/releases.txt`.
 
 use anyhow::{Context, Result, bail};
 use std::path::{Path, PathBuf};
@@ -6,22 +6,22 @@ use std::path::{Path, PathBuf};
 const FOLDER: &str = concat!(env!("CARGO_MANIFEST_DIR"), "/released");
 const TABLE: &str = include_str!("../../released/releases.txt");
 
-/// A released version.
+/// A released version of HyperVerge.
 #[derive(Debug, Clone)]
 pub struct Release {
-    /// The format that its programs store.
+    /// The storage format version that the release uses.
     pub format: u8,
-    /// Where its recorded files are.
+    /// The directory that contains the release's recorded files.
     pub folder: PathBuf,
 }
 
 impl Release {
-    /// Every release, the oldest first.
+    /// Returns all releases, oldest first.
     pub fn all() -> Result<Vec<Self>> {
         TABLE.lines().filter(|line| !line.starts_with('#')).map(Self::parse).collect()
     }
 
-    /// The release that stores `format`.
+    /// Returns the release that uses the given storage format.
     pub fn of_format(format: u8) -> Result<Self> {
         let found = Self::all()?.into_iter().find(|release| release.format == format);
         found.with_context(|| format!("no release has format {format}"))

@@ -1,4 +1,4 @@
-//! Monitors as code: a folder becomes what there is, whole or not at all, and a pipeline notices drift.
+//! Tests monitors as code: a directory is applied atomically, and `diff` detects drift.
 
 use crate::shell::Shell;
 use anyhow::{Context, Result, ensure};
@@ -37,6 +37,7 @@ async fn a_folder_becomes_what_there_is_whole_or_not_at_all() -> Result<()> {
     let place = Place::new(Binaries::in_folder(&programs)?, folder.path().to_owned());
     let mut control_plane = ControlPlane::prepare(&place, "127.0.0.1:1")?;
     control_plane.start().await?;
+
     let login = Login {
         email: "owner@example.com".to_owned(),
         password: "correct horse battery".to_owned(),
@@ -46,6 +47,7 @@ async fn a_folder_becomes_what_there_is_whole_or_not_at_all() -> Result<()> {
     client.register().await?;
     let token: Value =
         client.post("api-tokens", &json!({ "name": "pipeline", "role": "editor" })).await?;
+
     let mut shell = Shell::new(programs.join("hyperverge"), folder.path().join("config"));
     shell.environment = vec![
         ("HYPERVERGE_URL", control_plane.url()),
@@ -53,6 +55,7 @@ async fn a_folder_becomes_what_there_is_whole_or_not_at_all() -> Result<()> {
         ("SHOP_TOKEN", "s3cret".to_owned()),
     ];
     ensure!(shell.tell(&["whoami"]).await?.contains("the API token pipeline, editor"));
+
     let files = folder.path().join("monitoring");
     std::fs::create_dir_all(files.join("alerts"))?;
     story(&shell, &files).await?;
@@ -69,7 +72,8 @@ async fn story(shell: &Shell, files: &Path) -> Result<()> {
         apply.iter().copied().chain(more.iter().copied()).collect()
     };
     std::fs::write(files.join("monitors.yaml"), MONITORS)?;
-    // One resource that is refused holds back the others.
+
+    // A single invalid resource prevents all of them from being applied.
     let place = format!("{path}/monitors.yaml:1: checkout notify[0]");
     shell.fails(&with(&["--yes"]), 5, &[&place, "names a channel that does not exist"]).await?;
     ensure!(shell.json(&["monitors", "list"]).await?["items"] == json!([]), "nothing was applied");
@@ -83,13 +87,13 @@ async fn story(shell: &Shell, files: &Path) -> Result<()> {
     ensure!(shell.tell(&with(&["--yes"])).await?.contains("Applied 4 created"));
     ensure!(shell.tell(&diff).await?.contains("4 resources are as described"));
 
-    // Somebody changes a monitor by hand, and the pipeline sees it.
+    // A manual edit must show up as drift.
     shell.tell(&["monitors", "edit", "router", "--set", "interval=5m"]).await?;
     let drift = shell.run(&diff).await?;
     ensure!(drift.code == Some(7) && drift.out.contains("interval: 5m -> 1m"), "{drift:?}");
     shell.tell(&with(&["--yes"])).await?;
 
-    // What is exported is the same again, and keeps its secrets.
+    // Exported files must match the live state, including secrets.
     let copy = files.with_file_name("copy");
     let copied = copy.to_str().context("a path of text")?;
     shell.tell(&["export", "--into", copied]).await?;
@@ -97,7 +101,7 @@ async fn story(shell: &Shell, files: &Path) -> Result<()> {
     ensure!(again.contains("4 resources are as described"), "{again}");
     editors(shell, &copy).await?;
 
-    // Only what the same source applied is ended.
+    // Pruning must only delete resources that were applied from the same source.
     shell.tell(&["monitors", "create", "by-hand", "https://example.com/"]).await?;
     std::fs::write(files.join("monitors.yaml"), MONITORS.split("---").nth(1).unwrap_or_default())?;
     let pruned = shell.tell(&with(&["--yes", "--prune"])).await?;
@@ -110,7 +114,7 @@ async fn story(shell: &Shell, files: &Path) -> Result<()> {
     shell.fails(&["tokens", "list"], 3, &["needs the role admin"]).await
 }
 
-/// What the schema says of the files that were exported, and of one with a misspelt field.
+/// Checks that the JSON schema accepts the exported files and rejects a misspelt field.
 async fn editors(shell: &Shell, files: &Path) -> Result<()> {
     let schema = files.with_file_name("schema.json");
     std::fs::write(&schema, shell.tell(&["schema"]).await?)?;
@@ -119,6 +123,7 @@ async fn editors(shell: &Shell, files: &Path) -> Result<()> {
         &wrong,
         "kind: Monitor\nname: shop\ntarget: https://a.example\nintervall: 5m\n",
     )?;
+
     let mut found = Vec::new();
     for kind in std::fs::read_dir(files)? {
         for file in std::fs::read_dir(kind?.path())? {
@@ -126,6 +131,7 @@ async fn editors(shell: &Shell, files: &Path) -> Result<()> {
         }
     }
     ensure!(found.len() == 4, "{found:?}");
+
     for (files, is_right) in [(found, true), (vec![wrong], false)] {
         let mut check = Command::new(variable("HYPERVERGE_TEST_PYTHON")?);
         let output = check.arg(PYTHON).arg(&schema).args(&files).output().await?;

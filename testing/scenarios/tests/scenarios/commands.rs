@@ -1,5 +1,5 @@
-//! The command line against a real control plane: signing in, incidents,
-//! explanations and backtests, and the exit codes that scripts rely on.
+//! Tests the CLI against a real control plane: sign-in, incidents, explanations, backtests and exit
+//! codes.
 
 use crate::shell::Shell;
 use anyhow::{Context, Result, ensure};
@@ -24,7 +24,7 @@ async fn an_outage_is_explained_at_the_command_line() -> Result<()> {
     let folder = tempfile::tempdir()?;
     let programs = PathBuf::from(variable("HYPERVERGE_TEST_BIN_DIR")?);
     let place = Place::new(Binaries::in_folder(&programs)?, folder.path().to_owned());
-    // Nobody is told anything here, so nothing has to listen for mail.
+    // This test sends no notifications, so it needs no SMTP server.
     let mut control_plane = ControlPlane::prepare(&place, "127.0.0.1:1")?;
     control_plane.start().await?;
     let login = Login { email: EMAIL.to_owned(), password: PASSWORD.to_owned(), code: None };
@@ -56,7 +56,7 @@ async fn sign_in(shell: &Shell, url: &str, folder: &Path) -> Result<()> {
     let mode = std::fs::metadata(shell.tokens())?.permissions().mode();
     ensure!(mode & 0o777 == 0o600, "others may read the tokens: {mode:o}");
 
-    // An access token that is not good any more is refreshed, and the new one kept.
+    // An invalid access token is refreshed, and the new token is saved.
     let mut kept: Value = serde_json::from_slice(&std::fs::read(shell.tokens())?)?;
     kept["access_token"] = json!("spent");
     std::fs::write(shell.tokens(), kept.to_string())?;
@@ -64,7 +64,7 @@ async fn sign_in(shell: &Shell, url: &str, folder: &Path) -> Result<()> {
     let fresh: Value = serde_json::from_slice(&std::fs::read(shell.tokens())?)?;
     ensure!(fresh["access_token"] != "spent" && fresh["refresh_token"] != kept["refresh_token"]);
 
-    // A sign-in that fails leaves the one there is.
+    // A failed sign-in must keep the existing session.
     std::fs::write(&file, "not the password\n")?;
     shell.fails(&words, 3, &["You are not signed in"]).await?;
     shell.tell(&["monitors", "list"]).await.map(drop)
@@ -116,6 +116,7 @@ async fn incident(shell: &Shell, client: &Client) -> Result<()> {
     ensure!(shell.tell(&["incidents", "list"]).await?.contains("checkout is down in 1 of 1"));
     let shown = shell.tell(&["monitors", "show", "checkout"]).await?;
     ensure!(shown.starts_with("checkout is down since "), "{shown}");
+
     shell.tell(&["incidents", "ack", "checkout"]).await?;
     ensure!(shell.json(&["incidents", "unack", "checkout"]).await?["state"] == "open");
     shell.tell(&["incidents", "silence", "checkout", "--for", "2h"]).await?;
@@ -127,6 +128,7 @@ async fn incident(shell: &Shell, client: &Client) -> Result<()> {
     shell.tell(&["incidents", "comment", "checkout", "the disk is full"]).await?;
     let show = shell.json(&["incidents", "show", id]).await?;
     ensure!(show["state"] == "acknowledged", "{show}");
+
     ensure!(shell.tell(&["incidents", "timeline", id]).await?.contains("opened"));
     let why = shell.tell(&["incidents", "explain", id]).await?;
     for words in ["1 of 1 regions down", "decided again: same", "eu-west: down"] {
@@ -153,7 +155,8 @@ async fn incident(shell: &Shell, client: &Client) -> Result<()> {
     shell.fails(&["incidents", "shwo"], 2, &["shwo"]).await
 }
 
-/// An outage during an acknowledged warning is a second incident of the monitor.
+/// Checks selecting incidents by monitor name. An outage during an acknowledged warning opens a
+/// second incident, which makes the name ambiguous.
 async fn incident_by_name(shell: &Shell, client: &Client) -> Result<()> {
     let target = Target::start().await?;
     let spec = json!({ "name": "basket", "target": target.url(), "interval": "1s", "timeout": "1s",
@@ -168,6 +171,7 @@ async fn incident_by_name(shell: &Shell, client: &Client) -> Result<()> {
         })
         .await
     };
+
     let warning = open(1).await?;
     for command in ["timeline", "explain", "evidence", "post-mortem", "ack"] {
         shell.tell(&["incidents", command, "basket"]).await?;
@@ -190,6 +194,7 @@ async fn new_route(shell: &Shell, client: &Client) -> Result<()> {
         let channel = json!({ "name": name, "kind": "email", "config": config, "enabled": false });
         client.create_channel(&channel).await?;
     }
+
     let words = |line: &'static str| line.split(' ').collect::<Vec<_>>();
     let mut create = words(
         "routes create nights --channel chat --label team=shop --severity critical \
@@ -197,6 +202,7 @@ async fn new_route(shell: &Shell, client: &Client) -> Result<()> {
     );
     create.push("hours=[{on: [saturday, sunday], time_zone: Europe/Berlin}]");
     ensure!(shell.tell(&create).await?.contains("nights"));
+
     let route = &client.get::<Value>("routes").await?["items"][0];
     let steps = json!([{ "after": "10m", "channels": ["sms"] },
         { "after": "20m", "channels": ["sms", "call"] }]);

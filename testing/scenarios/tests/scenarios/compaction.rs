@@ -1,7 +1,7 @@
-//! `kill -9` of the control plane while it converts results of the released version, packs its own, and takes
-//! more from an agent. Afterwards every one of them is there once.
+//! Kills the control plane with `SIGKILL` while it converts legacy results, compacts checks and
+//! ingests new results. Afterwards, every result must be stored exactly once.
 //!
-//! `HYPERVERGE_TEST_KILLS` sets how many kills there are.
+//! `HYPERVERGE_TEST_KILLS` sets the number of kills.
 
 use anyhow::{Result, ensure};
 use hyperverge_cli::wait::{Seen, until};
@@ -14,11 +14,11 @@ use std::time::Duration;
 
 const REGION: &str = "eu-west";
 const KILLS: i64 = 10;
-/// Results for each kill, so that there is work until the last.
+/// Number of results generated per kill, so that compaction still has work at the last kill.
 const RESULTS: i64 = 3_000;
-/// How long a control plane runs, ms.
+/// How long the control plane runs between kills, in milliseconds.
 const RUNS_MS: std::ops::Range<u64> = 20..900;
-/// How many further runs there may be, each twice as long as the one before.
+/// Maximum number of extra runs, each twice as long as the previous one.
 const LONGER_RUNS: i64 = 6;
 const WITHIN: Duration = Duration::from_secs(60);
 const GO_ON: Duration = Duration::from_secs(3);
@@ -27,13 +27,15 @@ const PACKED_WITHIN: Duration = Duration::from_secs(600);
 #[tokio::test(flavor = "multi_thread")]
 async fn after_kills_during_compaction_every_result_is_there_once() -> Result<()> {
     let kills = std::env::var("HYPERVERGE_TEST_KILLS").map_or(Ok(KILLS), |text| text.parse())?;
-    // Results for many kills reach back further than results are kept.
+    // Extend retention, because with many kills the generated history is older than the default
+    // allows.
     let control_plane_env = vec![("HYPERVERGE_RETENTION__RESULTS_DAYS", "400")];
     let setup = Setup { regions: vec![REGION], control_plane_env, ..Setup::default() };
     let mut bed = Bed::raise(setup).await?;
     bed.make_channels().await?;
     let monitor = bed.make_monitor("checkout", "1s", json!({ "regions": [REGION] })).await?;
     bed.until_up(&monitor, 1, WITHIN).await?;
+
     let path = bed.control_plane.database();
     bed.control_plane.kill().await?;
     fill_with_history(&path, kills * RESULTS).await?;
@@ -42,20 +44,21 @@ async fn after_kills_during_compaction_every_result_is_there_once() -> Result<()
 
     let mut rng = StdRng::seed_from_u64(u64::try_from(kills)?);
     let (mut killed, mut left) = (0, database.to_be_packed().await?);
-    // A busy machine needs longer runs until one has packed something.
+    // Continue until something has been compacted, which takes longer runs on a busy machine.
     while killed < kills || left.0 >= kills * RESULTS {
         ensure!(killed < kills + LONGER_RUNS, "nothing was packed while processes were killed");
         bed.control_plane.start().await?;
-        // When to strike is the experiment, not a wait for something.
+        // This sleep randomises the time of the kill, so there is no condition to wait for.
         let longer = u64::try_from(killed - kills).map_or(0, |extra| 1_000 << extra);
         tokio::time::sleep(Duration::from_millis(rng.random_range(RUNS_MS) + longer)).await;
         bed.control_plane.kill().await?;
         end_leases(&path).await?;
         (killed, left) = (killed + 1, database.to_be_packed().await?);
     }
+
     bed.control_plane.start().await?;
     until("all old results are packed", PACKED_WITHIN, async || {
-        // The newest of each series stays a row.
+        // The latest check of each series is never compacted.
         Ok(match database.to_be_packed().await? {
             (0, 0..=2) => Seen::Yes(()),
             left => Seen::NotYet(format!("{left:?} are left")),

@@ -1,5 +1,5 @@
-//! Immediate confirmation: with a check a minute, an outage is known from the
-//! first check that fails, and a failure of one region stays one region's.
+//! Tests confirmation checks. With a one-minute interval, an outage is confirmed from the first
+//! failed check, and a single-region failure stays local.
 
 use anyhow::{Context, Result, ensure};
 use hyperverge_cli::demo::target::Switch;
@@ -12,10 +12,10 @@ use std::time::Duration;
 use uuid::Uuid;
 
 const REGIONS: [&str; 3] = ["ap-south", "eu-west", "us-east"];
-/// A round of the slots, and as long again.
+/// Long enough for two rounds of scheduled checks.
 const WITHIN: Duration = Duration::from_secs(150);
 
-/// A monitor that each region checks once a minute, seen up by all.
+/// Starts a testbed with a monitor that each region checks once a minute, and waits until it is up.
 async fn watched() -> Result<(Bed, String)> {
     let bed = Bed::raise(Setup { regions: REGIONS.to_vec(), ..Setup::default() }).await?;
     bed.make_channels().await?;
@@ -24,7 +24,7 @@ async fn watched() -> Result<(Bed, String)> {
     Ok((bed, monitor))
 }
 
-/// The orders of the monitor's bursts, once each is settled.
+/// Waits until all of the monitor's confirmation rounds have finished, and returns their orders.
 async fn settled(database: &Database, monitor: Uuid) -> Result<Vec<Order>> {
     until("a burst is settled", WITHIN, async || {
         let orders = database.burst_orders(monitor).await?;
@@ -49,7 +49,8 @@ async fn an_outage_is_known_from_the_first_check_that_fails() -> Result<()> {
     ensure!(regions == REGIONS, "one burst, and each region asked once: {orders:?}");
     ensure!(orders.iter().all(|order| order.sent && order.failures == 2), "{orders:?}");
 
-    // The verdict came of the burst: by then no region had failed two slots of its own.
+    // The verdict must come from confirmation checks, before any region has failed two scheduled
+    // checks.
     let at = database.down_at(incident.id).await?.context("an event that says down")?;
     let mut own: BTreeMap<String, usize> = BTreeMap::new();
     let mut confirmed: BTreeMap<String, usize> = BTreeMap::new();
@@ -61,6 +62,7 @@ async fn an_outage_is_known_from_the_first_check_that_fails() -> Result<()> {
     }
     ensure!(own.values().all(|slots| *slots == 1), "slots decided: {own:?}");
     ensure!(confirmed.len() >= 2, "a quorum of two was confirmed: {confirmed:?}, {own:?}");
+
     let checks = database.checks(monitor).await?;
     for region in REGIONS {
         let mine = checks.iter().filter(|check| check.region == region && !check.burst.is_nil());
@@ -89,7 +91,7 @@ async fn a_failure_of_one_region_is_known_as_one_and_pages_nobody() -> Result<()
     let seen = bed.client.monitor_regions(&monitor).await?;
     ensure!(seen.verdict == "up", "{seen:?}");
 
-    // Whatever was to be told of it has been decided.
+    // Wait for all notification decisions before checking that nothing was sent.
     until("no page waits to be sent", WITHIN, async || {
         let waiting = database.unsettled_intents().await?;
         Ok(if waiting == 0 { Seen::Yes(()) } else { Seen::NotYet(format!("{waiting} wait")) })

@@ -1,4 +1,5 @@
-//! A person at a browser: from the first sign-in to an outage that is over, and then every page.
+//! Browser tests for the web console, from the first sign-in to a resolved outage, covering every
+//! page.
 
 use anyhow::{Context, Result, ensure};
 use hyperverge_cli::fleet::ReservedPort;
@@ -10,7 +11,7 @@ use std::time::Duration;
 use tokio::process::Command;
 
 const SCRIPTS: &str = concat!(env!("CARGO_MANIFEST_DIR"), "/console");
-/// Has the browser's driver among its packages.
+/// The Node project whose packages include the browser driver.
 const MODULES: &str = concat!(env!("CARGO_MANIFEST_DIR"), "/../../control-plane/console");
 
 #[tokio::test(flavor = "multi_thread")]
@@ -40,7 +41,9 @@ async fn guided_start_leads_to_an_alert_within_twelve_clicks() -> Result<()> {
     let env = vec![("HYPERVERGE_CORRELATOR__GROUP_WAIT", "1s")];
     let setup = Setup { without_owner: true, control_plane_env: env, ..Setup::default() };
     let mut bed = Bed::raise(setup).await?;
-    // It starts again as its package would start it: as one host, with no private address allowed.
+
+    // Restart with the package's configuration: single-host mode, with private addresses
+    // disallowed.
     bed.control_plane.terminate().await?;
     let data = bed.control_plane.database().with_file_name("");
     let config = data.join("control-plane.toml");
@@ -49,6 +52,7 @@ async fn guided_start_leads_to_an_alert_within_twelve_clicks() -> Result<()> {
     std::fs::write(data.join("hyperverge-agent_0.3.0-1_amd64.deb"), "nobody installs it")?;
     bed.control_plane.set_variable("HYPERVERGE_SERVER__AGENT_PACKAGES", &data.to_string_lossy());
     bed.control_plane.start().await?;
+
     let pid = bed.control_plane.process().and_then(|process| process.id()).context("no process")?;
     let mut walk = script("start.mjs", &bed);
     walk.env("DATA_DIR", data).env("CONTROL_PLANE_PID", pid.to_string());
@@ -100,7 +104,8 @@ async fn routes_channels_and_regions_are_edited() -> Result<()> {
 
 #[tokio::test(flavor = "multi_thread")]
 async fn shared_parts_do_not_mislead() -> Result<()> {
-    // With another monitor in the only region, an alert would wait up to 30 s for that one's next check.
+    // Use a separate installation, because another monitor in the only region would delay alerts by
+    // up to 30 seconds.
     let bed = Bed::raise(Setup { regions: vec!["eu-west"], ..Setup::default() }).await?;
     succeed(script("parts.mjs", &bed)).await?;
     bed.finish().await
@@ -125,7 +130,7 @@ async fn secrets_are_created_used_and_rotated() -> Result<()> {
 
 #[tokio::test(flavor = "multi_thread")]
 async fn form_keeps_every_field_and_its_examples_are_accepted() -> Result<()> {
-    // Without an agent, nothing checks the targets of the examples.
+    // Run without agents, so that the example targets are never contacted.
     let bed = Bed::raise(Setup { regions: Vec::new(), ..Setup::default() }).await?;
     succeed(script("fields.mjs", &bed)).await?;
     bed.finish().await
@@ -168,7 +173,7 @@ async fn find_leads_to_each_resource_and_the_manual_opens_below_a_base_path() ->
     bed.finish().await
 }
 
-/// `make campaign NAME=region-faults` runs all six faults.
+/// Covers one regional fault. `make campaign NAME=region-faults` runs all six.
 #[test]
 fn start_page_names_slow_tls() -> Result<()> {
     crate::timeline::run_module(&["harness.fleet", "region_faults"])
@@ -189,7 +194,7 @@ fn an_added_outage_reaches_objective_and_report() -> Result<()> {
     crate::timeline::run_module(&["harness.fleet", "report_pages"])
 }
 
-/// Runs a script of the folder `console` as the owner.
+/// Returns a command that runs a script in `console/` with the owner's credentials.
 fn script(name: &str, bed: &Bed) -> Command {
     let mut node = Command::new("node");
     node.arg(Path::new(SCRIPTS).join(name))

@@ -1,5 +1,5 @@
-//! `hyperverge demo` itself: its story comes true, and it leaves nothing behind,
-//! neither at its end nor when it is told to stop in the middle.
+//! Tests that `hyperverge demo` completes its script and cleans up, both on success and when
+//! interrupted.
 
 use anyhow::{Context, Result, ensure};
 use hyperverge_cli::fleet::Process;
@@ -39,6 +39,7 @@ async fn told_to_stop_it_takes_everything_down() -> Result<()> {
         Ok(if running { Seen::Yes(()) } else { Seen::NotYet(told) })
     })
     .await?;
+
     demo.signal(Signal::TERM)?;
     let status = tokio::time::timeout(WITHIN, demo.wait()).await??;
     ensure!(status.code() == Some(1), "a story that was cut short is no success: {status}");
@@ -59,7 +60,8 @@ fn scratch(told: &str) -> Result<&str> {
     Ok(line.context("it did not say where its scratch folder is")?.1)
 }
 
-/// The scratch folder is gone, and so is every program that was started with it.
+/// Checks that the demo's temporary directory is gone and that none of its processes are still
+/// running.
 fn nothing_is_left(told: &str) -> Result<()> {
     let scratch = scratch(told)?;
     ensure!(!Path::new(scratch).exists(), "{scratch} is left");

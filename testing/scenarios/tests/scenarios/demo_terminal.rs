@@ -1,4 +1,4 @@
-//! `hyperverge demo` at a terminal: its keys, and the console that it leads to.
+//! Tests the interactive `hyperverge demo` in a terminal, including its menu and web console.
 
 use anyhow::{Context, Result, bail, ensure};
 use hyperverge_e2e::variable;
@@ -10,7 +10,8 @@ use tokio::process::{Child, ChildStdin, ChildStdout, Command};
 
 const SCENARIOS: &str = env!("CARGO_MANIFEST_DIR");
 const WITHIN: Duration = Duration::from_secs(120);
-/// Runs its arguments at a terminal. If it is killed, they get SIGHUP.
+/// A Python script that runs a command in a pseudo-terminal. Killing the script sends the command
+/// `SIGHUP`.
 const AT_TERMINAL: &str =
     "import os, pty, sys; sys.exit(os.waitstatus_to_exitcode(pty.spawn(sys.argv[1:])))";
 
@@ -68,7 +69,7 @@ impl Terminal {
         Ok(terminal)
     }
 
-    /// Reads up to the next line that has all of these words.
+    /// Reads output until a line contains all of `patterns`.
     async fn expect(&mut self, words: &[&str]) -> Result<()> {
         let reading = async {
             while let Ok(Some(line)) = self.lines.next_line().await {
@@ -85,7 +86,7 @@ impl Terminal {
         Ok(())
     }
 
-    /// The word that the demo has printed beside `name`.
+    /// Returns the value that the demo printed after the label `name`.
     fn value(&self, name: &str) -> Result<&str> {
         let rest = self.screen.lines().find_map(|line| line.strip_prefix(&format!("  {name} ")));
         rest.map(str::trim).with_context(|| format!("{name} is missing:\n{}", self.screen))

@@ -1,5 +1,5 @@
-//! Regions that see different things: who sees what is said, names that answer in turn are let be, and it ends when all see
-//! the same again.
+//! Tests detecting differences between regions. Incidents describe each region's view, round-robin
+//! DNS is ignored, and monitors recover once the regions agree again.
 
 use anyhow::{Context, Result, ensure};
 use hyperverge_cli::wait::{Seen, until};
@@ -14,11 +14,12 @@ const WITHIN: Duration = Duration::from_secs(60);
 #[tokio::test(flavor = "multi_thread")]
 async fn a_region_that_sees_something_else_is_found() -> Result<()> {
     let regions = vec!["eu-west", "us-east", "ap-south"];
-    // Regions are compared after the grace period.
+    // Shorten the grace period, because regions are only compared after it ends.
     let control_plane_env =
         vec![("HYPERVERGE_CORRELATOR__GROUP_WAIT", "1s"), ("HYPERVERGE_LIVENESS__GRACE", "5s")];
     let mut bed = Bed::raise(Setup { regions, control_plane_env, ..Setup::default() }).await?;
     bed.make_channels().await?;
+
     let process = bed.agent("us-east")?.process().and_then(|process| process.id());
     let others = Others::new(vec![process.context("us-east does not run")?]);
     let here = Ipv4Addr::LOCALHOST.into();
@@ -54,7 +55,7 @@ async fn a_region_that_sees_something_else_is_found() -> Result<()> {
     ] {
         let is_found = |incident: &hyperverge_cli::client::Incident| incident.verdict == "degraded";
         bed.until_incident(monitor, reason, WITHIN, is_found).await?;
-        // Two regions are enough for the incident, so the third may follow.
+        // Poll, because the incident can open before the third region has reported.
         until("each region says what it sees", WITHIN, async || {
             let shown: Value = bed.client.get(&format!("monitors/{monitor}/regions")).await?;
             let said = |region: &str| {
@@ -72,6 +73,7 @@ async fn a_region_that_sees_something_else_is_found() -> Result<()> {
         })
         .await?;
     }
+
     until("the mail says who sees what", WITHIN, async || {
         let mails = format!("{:?}", bed.receiver()?.emails()?);
         let has_all =
@@ -81,6 +83,7 @@ async fn a_region_that_sees_something_else_is_found() -> Result<()> {
     })
     .await?;
     ensure!(bed.incidents_of(&in_turn).await?.is_empty(), "names may answer in turn");
+
     others.join();
     for monitor in [&certificate, &version, &body, &answers] {
         bed.until_up(monitor, 3, WITHIN).await?;

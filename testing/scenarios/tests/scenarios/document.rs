@@ -1,4 +1,4 @@
-//! The OpenAPI document, read by programs that are not ours: a validator, and a generator of clients.
+//! Tests the OpenAPI document with a third-party validator and client generator.
 
 use anyhow::{Result, ensure};
 use hyperverge_e2e::installation::{self, API_ONLY};
@@ -22,7 +22,7 @@ async fn the_document_is_valid() -> Result<()> {
     succeeds(Command::new(python_tool("openapi-spec-validator")?).arg(DOCUMENT)).await
 }
 
-/// Generates the package `hyperverge_client` in `folder`.
+/// Generates the Python package `hyperverge_client` in `dir`.
 async fn generate_client(folder: &Path) -> Result<()> {
     let mut generator = Command::new(python_tool("openapi-python-client")?);
     generator.args(["generate", "--path", DOCUMENT, "--meta", "none", "--fail-on-warning"]);

@@ -1,7 +1,8 @@
-//! Every call of the API and of `hyperverge` in the documentation, as a reader types it.
+//! Runs every API call and `hyperverge` command in the documentation.
 //!
-//! The ```` ```sh ```` blocks of a page run one after another in one shell. Those that change a host are ```` ```sh host ````;
-//! `make campaign NAME=manual` runs them for the README and the quick start.
+//! A page's `sh` code blocks run in order in one shell. Blocks that modify the host are marked
+//! `sh host` instead, and `make campaign NAME=manual` runs those for the README and the quick
+//! start.
 
 use anyhow::{Context, Result, ensure};
 use hyperverge_cli::wait::{Seen, until};
@@ -14,7 +15,7 @@ use tokio::process::Command;
 
 const REGIONS: [&str; 2] = ["eu-west", "us-east"];
 const WITHIN: Duration = Duration::from_secs(60);
-/// For all commands of one page.
+/// Time limit for running all commands on one page.
 const PAGE_WITHIN: Duration = Duration::from_secs(60);
 const ROOT: &str = concat!(env!("CARGO_MANIFEST_DIR"), "/../..");
 
@@ -26,6 +27,7 @@ async fn every_command_in_the_documentation_works() -> Result<()> {
     let token: Value =
         bed.client.post("api-tokens", &json!({ "name": "reader", "role": "owner" })).await?;
     let token = token["token"].as_str().context("a token")?.to_owned();
+
     let mut failed = Vec::new();
     for (page, commands) in pages {
         furnish(&bed).await?;
@@ -46,7 +48,8 @@ fn the_reference_lists_every_command() -> Result<()> {
     Ok(())
 }
 
-/// What the pages take for granted. A page may delete it, and the next one finds it again.
+/// Creates the resources that the examples assume. This runs before each page, because a page may
+/// delete them.
 async fn furnish(bed: &Bed) -> Result<()> {
     let hook = bed.receiver()?.webhook_url("documentation");
     let parts = json!([{ "name": "Payments API", "monitors": ["payments-api"] }]);
@@ -56,7 +59,7 @@ async fn furnish(bed: &Bed) -> Result<()> {
     };
     let furniture = [
         ("channels", json!({ "name": "on-call", "kind": "webhook", "config": { "url": hook } })),
-        // Nobody listens there.
+        // Nothing listens on this port, so the monitor fails.
         monitor("shop", "http://127.0.0.1:1/".to_owned()),
         monitor("checkout", bed.target.url()),
         monitor("payments-api", bed.target.url()),
@@ -66,6 +69,7 @@ async fn furnish(bed: &Bed) -> Result<()> {
                 "groups": [{ "name": "Payments", "parts": parts }] }),
         ),
     ];
+
     for (list, what) in furniture {
         let name = what["name"].as_str().unwrap_or_default();
         if bed.id_of(list, name).await.is_err() {
@@ -76,6 +80,7 @@ async fn furnish(bed: &Bed) -> Result<()> {
             }
         }
     }
+
     until("an incident of shop", WITHIN, async || {
         let open = bed.client.incidents().await?;
         let is_down = open.iter().any(|incident| incident.verdict == "down");
@@ -93,6 +98,7 @@ async fn run(bed: &Bed, token: &str, commands: &str) -> Result<()> {
     for agent in bed.client.agents().await? {
         typed = typed.replace(&format!("{}-1", agent.region), &agent.id);
     }
+
     let shell = Command::new("bash")
         .args(["-eux", "-o", "pipefail", "-c", &typed])
         .current_dir(folder.path())
@@ -105,15 +111,17 @@ async fn run(bed: &Bed, token: &str, commands: &str) -> Result<()> {
         .kill_on_drop(true)
         .output();
     let output = tokio::time::timeout(PAGE_WITHIN, shell).await.context("it does not end")??;
+
     let text = |bytes: &[u8]| String::from_utf8_lossy(bytes).into_owned();
     let (out, err) = (text(&output.stdout), text(&output.stderr));
     ensure!(output.status.success(), "{}\n{out}\n{err}", output.status);
-    // `curl` succeeds when the API refuses.
+    // Also look for error responses, because `curl` exits successfully when the API rejects a
+    // request.
     ensure!(!out.contains("\"instance\":"), "{out}\n{err}");
     Ok(())
 }
 
-/// Each page that has commands, with all of them.
+/// Returns each page that contains shell blocks, with the blocks joined into one script.
 fn pages() -> Result<Vec<(PathBuf, String)>> {
     let root = Path::new(ROOT);
     let mut pages = vec![root.join("README.md")];
@@ -121,11 +129,16 @@ fn pages() -> Result<Vec<(PathBuf, String)>> {
     while let Some(folder) = folders.pop() {
         for entry in std::fs::read_dir(folder)? {
             let path = entry?.path();
-            if path.is_dir() { &mut folders } else { &mut pages }.push(path);
+            if path.is_dir() {
+                folders.push(path);
+            } else {
+                pages.push(path);
+            }
         }
     }
     pages.retain(|page| page.extension().is_some_and(|extension| extension == "md"));
     pages.sort();
+
     let mut found = Vec::new();
     for page in pages {
         let text = std::fs::read_to_string(&page)?;

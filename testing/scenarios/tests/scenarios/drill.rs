@@ -1,5 +1,5 @@
-//! A control plane that is away for a while loses no result: agents go on
-//! probing and hand everything in afterwards, every slot of it.
+//! Tests that no results are lost during a control plane outage, because agents keep checking and
+//! deliver their backlog afterwards.
 
 use anyhow::{Result, ensure};
 use hyperverge_cli::wait::{Seen, until};
@@ -12,8 +12,8 @@ const REGIONS: [&str; 2] = ["eu-west", "us-east"];
 const WITHIN: Duration = Duration::from_secs(60);
 const AWAY: Duration = Duration::from_secs(15);
 const GO_ON: Duration = Duration::from_secs(5);
-/// Agents are told that their connection is gone; left to three heartbeats
-/// without an answer, they would take 30 s to find out.
+/// Shorter than the 30 seconds that three missed heartbeats take, because the restarted control
+/// plane tells agents that their connection is gone.
 const BACK_WITHIN: Duration = Duration::from_secs(20);
 
 #[tokio::test(flavor = "multi_thread")]
@@ -24,12 +24,13 @@ async fn what_was_probed_while_the_control_plane_was_away_arrives_afterwards() -
     bed.until_up(&monitor, REGIONS.len(), WITHIN).await?;
 
     bed.control_plane.kill().await?;
-    // Not a wait for something: the absence itself.
+    // This sleep is the outage itself, so there is no condition to wait for.
     tokio::time::sleep(AWAY).await;
     bed.control_plane.start().await?;
     bed.until_reported_for(&monitor, &REGIONS, GO_ON, BACK_WITHIN).await?;
 
-    // What comes first after a reconnection is old already: that a region reports says little.
+    // Count the stored slots. The first results after reconnecting are old, so a reporting region
+    // may not have caught up yet.
     let database = Database::open(&bed.control_plane.database()).await?;
     let least = usize::try_from(AWAY.as_secs())?;
     until("more slots are stored than the absence had", WITHIN, async || {
@@ -41,6 +42,7 @@ async fn what_was_probed_while_the_control_plane_was_away_arrives_afterwards() -
         })
     })
     .await?;
+
     account::until_no_gaps(&database, REGIONS.len(), WITHIN).await?;
     let missed = database.missed().await?;
     ensure!(missed.is_empty(), "the agents ran all the time, yet slots were missed: {missed:?}");

@@ -1,4 +1,4 @@
-//! New and changed monitors, with real agents.
+//! Tests creating and editing monitors with real agents.
 
 use anyhow::{Result, ensure};
 use hyperverge_cli::demo::target::Switch;

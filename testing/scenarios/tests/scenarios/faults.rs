@@ -1,7 +1,7 @@
-//! The disk, the database and the control plane fail under load. Once the fault is mended, results flow again
-//! within 30 s without a restart, and none that was acknowledged is missing.
+//! Injects disk, database and control plane faults under load. After each fault, results must
+//! resume within 30 seconds without a restart, and no acknowledged result may be lost.
 //!
-//! `make campaign NAME=faults` adds the faults that need root, and many monitors.
+//! `make campaign NAME=faults` uses more monitors and adds the faults that require root.
 
 use anyhow::{Context, Result, ensure};
 use hyperverge_cli::client::RegionState;
@@ -17,9 +17,8 @@ use std::time::Duration;
 
 const REGIONS: [&str; 2] = ["eu-west", "us-east"];
 const WITHIN: Duration = Duration::from_secs(60);
-/// What operators are promised.
+/// The recovery time that is guaranteed to operators.
 const FLOWS_AGAIN_WITHIN: Duration = Duration::from_secs(30);
-/// How long a fault lasts.
 const FAULT: Duration = Duration::from_secs(6);
 
 #[tokio::test(flavor = "multi_thread")]
@@ -29,6 +28,7 @@ async fn results_flow_again_after_faults_of_the_disk() -> Result<()> {
     let setup = Setup { regions: REGIONS.to_vec(), disk, ..Setup::default() };
     let mut bed = Bed::raise(setup).await?;
     let monitors = load(&bed).await?;
+
     for fault in faults.split(',') {
         let file = bed.control_plane.database();
         let folder = file.parent().context("a folder")?;
@@ -58,6 +58,7 @@ async fn results_flow_again_after_faults_of_the_disk() -> Result<()> {
         }
         flows_again(&bed, &monitors[0], fault).await?;
     }
+
     let database = Database::open(&bed.control_plane.database()).await?;
     account::until_no_gaps(&database, REGIONS.len() * monitors.len(), WITHIN).await?;
     let stored = database.slots();
@@ -90,7 +91,7 @@ async fn results_flow_again_after_a_failover_of_postgresql() -> Result<()> {
     bed.finish_after_faults().await
 }
 
-/// Monitors that are checked every second, until all of them report.
+/// Creates monitors with a one-second interval and waits until they are all up.
 async fn load(bed: &Bed) -> Result<Vec<String>> {
     let count = std::env::var("HYPERVERGE_TEST_MONITORS").map_or(Ok(5), |text| text.parse())?;
     let mut monitors = Vec::new();
@@ -106,7 +107,8 @@ async fn load(bed: &Bed) -> Result<Vec<String>> {
     Ok(monitors)
 }
 
-/// Waits for a check that began now in each region, and says how long that took.
+/// Waits until every region reports a check that started after this call, and prints the elapsed
+/// time.
 async fn flows_again(bed: &Bed, monitor: &str, fault: &str) -> Result<()> {
     let mended = wall();
     let what = format!("results flow again after the fault `{fault}`");
@@ -121,7 +123,7 @@ async fn flows_again(bed: &Bed, monitor: &str, fault: &str) -> Result<()> {
     Ok(())
 }
 
-/// Limits how large the control plane's files may grow, so that each write fails.
+/// Sets the control plane's file size limit. A very low limit makes every write fail.
 fn limit_files(bed: &mut Bed, bytes: Option<u64>) -> Result<()> {
     let process = bed.control_plane.process().context("not started")?;
     let id = process.id().and_then(|id| Pid::from_raw(id.cast_signed())).context("it has ended")?;
@@ -141,7 +143,8 @@ fn fill(file: &Path) -> Result<()> {
     Ok(())
 }
 
-/// Forbids, or allows, every change in `folder`, also through files that are open.
+/// Sets or clears the immutable attribute on everything in `dir`. This also blocks writes to files
+/// that are already open.
 fn make_immutable(folder: &Path, flag: &str) -> Result<()> {
     let status = Command::new("chattr").args(["-R", flag]).arg(folder).status()?;
     ensure!(status.success(), "chattr {flag} failed; it needs root");

@@ -1,4 +1,5 @@
-//! An OAuth 2 token that an agent has fetched stays on the agent, also if a target repeats it.
+//! Tests that OAuth 2 tokens fetched by an agent never reach the control plane, even if a target
+//! echoes them.
 
 use crate::leaks::{search_answers, search_files, search_notifications, until_notified};
 use crate::planted::{PLANTED, secret};
@@ -10,11 +11,12 @@ use std::net::{IpAddr, Ipv4Addr, SocketAddr};
 use std::sync::atomic::{AtomicUsize, Ordering};
 
 const HERE: IpAddr = IpAddr::V4(Ipv4Addr::LOCALHOST);
-/// Characters of the tokens, without their number.
+/// Token lengths in characters, excluding the serial number prefix.
 const LENGTHS: [usize; 3] = [8, 80, 4_000];
-/// After a 401 the agent fetches a second token within the same check.
+/// Statuses that the target returns. HTTP 401 makes the agent fetch a second token within the same
+/// check.
 const STATUSES: [u16; 2] = [401, 500];
-/// The target says this only before a token.
+/// Text that the target only sends in front of an echoed token.
 const REPEATED: &str = "you sent";
 
 #[tokio::test(flavor = "multi_thread")]
@@ -23,9 +25,11 @@ async fn fetched_tokens_are_found_nowhere() -> Result<()> {
     bed.make_channels().await?;
     let provider = targets::replying(HERE, issue_token)?;
     let target = targets::replying(HERE, repeat_token)?;
+
     let mut monitors = Vec::new();
     for (length, status) in LENGTHS.into_iter().flat_map(|it| STATUSES.map(|status| (it, status))) {
-        // The client's secret is not planted, so that redacting it does not hide a token.
+        // The client secret must not contain the canary, or redacting it could also hide a leaked
+        // token.
         let auth = json!({ "oauth2": {
             "token_url": format!("http://{provider}/{length}"),
             "client_id": format!("client-{status}"), "client_secret": "made-up",
@@ -39,18 +43,20 @@ async fn fetched_tokens_are_found_nowhere() -> Result<()> {
             monitors.push((name, id));
         }
     }
+
     until_notified(&bed, &monitors).await?;
     for (name, id) in monitors.iter().filter(|(name, _)| name.starts_with("flow")) {
         let results = bed.client.get_text(&format!("monitors/{id}/results")).await?;
         ensure!(results.contains(REPEATED), "{name} does not quote the target: {results}");
     }
+
     search_answers(&bed, &[PLANTED]).await?;
     search_files(&bed, &[PLANTED]).await?;
     search_notifications(&bed)?;
     bed.finish().await
 }
 
-/// A failing monitor of each kind that fetches tokens.
+/// Returns a failing monitor specification for each kind that supports OAuth 2.
 fn specs(target: SocketAddr, status: u16) -> [(&'static str, Value); 4] {
     let step = json!({
         "name": "read", "path": format!("/{status}"), "status": [status.to_string()],
@@ -64,7 +70,7 @@ fn specs(target: SocketAddr, status: u16) -> [(&'static str, Value); 4] {
     ]
 }
 
-/// Answers with a new token, whose length is the path.
+/// Responds with a new token of the length given in the request path.
 fn issue_token(request: &str) -> String {
     static ISSUED: AtomicUsize = AtomicUsize::new(0);
     let number = ISSUED.fetch_add(1, Ordering::Relaxed);
@@ -72,7 +78,7 @@ fn issue_token(request: &str) -> String {
     answer(200, &json!({ "access_token": token, "token_type": "Bearer", "expires_in": 3_600 }))
 }
 
-/// Answers with the status in the path, and with the token of the request.
+/// Responds with the status given in the request path, and echoes the bearer token.
 fn repeat_token(request: &str) -> String {
     let token = request.lines().find_map(|line| line.split_once("Bearer "));
     let error = token.map(|(_, token)| format!("{REPEATED} {token}"));

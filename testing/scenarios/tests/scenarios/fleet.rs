@@ -1,5 +1,5 @@
-//! Networks, replicas and agents that change. `testing/harness/fleet/` has the cases, and
-//! `make campaign NAME=fleet` runs all of them.
+//! Tests changes to networks, replicas and agents. The cases are in `testing/harness/fleet/`, and
+//! `make campaign NAME=fleet` runs them all.
 
 use crate::timeline::run_module;
 use anyhow::Result;

@@ -1,5 +1,5 @@
-//! What users of the system before this one have in scripts, dashboards and alerts: its calls, ports,
-//! environment variables, metrics and expressions.
+//! Tests compatibility with the predecessor system's API calls, ports, environment variables,
+//! metrics and PromQL queries, which users' scripts, dashboards and alerts rely on.
 
 use anyhow::{Context, Result, ensure};
 use hyperverge_cli::demo::target::Target;
@@ -12,7 +12,7 @@ use std::time::Duration;
 
 const WITHIN: Duration = Duration::from_secs(20);
 
-/// Each with a value as soon as two scrapes are done. The last one is an alert.
+/// Queries that must return a value after two scrapes.
 const EXPRESSIONS: [&str; 6] = [
     "histogram_quantile(0.95, rate(http_request_duration_seconds_bucket[5m]))",
     "rate(http_requests_total{status=~\"5..\"}[5m])",
@@ -23,7 +23,7 @@ const EXPRESSIONS: [&str; 6] = [
 ];
 const ALERT: &str = "rate(http_requests_total{status=~\"5..\"}[5m]) > 0.05";
 
-/// Somebody with a token.
+/// An API client that authenticates with a bearer token.
 struct User {
     http: Client,
     api: String,
@@ -31,7 +31,7 @@ struct User {
 }
 
 impl User {
-    /// A call that must be answered with `status`; what the answer says.
+    /// Sends a request, checks that the response has `status`, and returns the response body.
     async fn call(&self, method: Method, path: &str, body: Value, status: u16) -> Result<Value> {
         let request = self.http.request(method, format!("{}{path}", self.api));
         let request = request.bearer_auth(&self.token);
@@ -79,7 +79,7 @@ async fn the_calls_and_dashboards_of_the_four_services_still_work() -> Result<()
     prometheus.until(checks, |found| found.iter().any(|one| one.value > 0.0)).await?;
     user.call(Method::DELETE, &monitor, Value::Null, 204).await?;
 
-    // Without its database the API answers 503, and the alert fires.
+    // Without its database, the API returns HTTP 503 and the alert fires.
     prometheus.until(ALERT, <[Sample]>::is_empty).await?;
     services.drop_database().await?;
     let ready = format!("{}/ready", services.url(0));
@@ -91,7 +91,7 @@ async fn the_calls_and_dashboards_of_the_four_services_still_work() -> Result<()
     services.finish().await
 }
 
-/// Registers and signs in, as `curl` did.
+/// Registers and signs in through the legacy endpoints, as existing `curl` scripts do.
 async fn signed_in(services: &Services) -> Result<User> {
     let credentials = json!({ "email": "ann@example.com", "password": "correct horse battery" });
     let mut user = User {
@@ -105,7 +105,7 @@ async fn signed_in(services: &Services) -> Result<User> {
     Ok(user)
 }
 
-/// Waits until a GET is answered 200: an agent is ready once it has its assignments.
+/// Waits until `url` returns HTTP 200. An agent only becomes ready once it has its assignments.
 async fn answers(url: &str) -> Result<()> {
     until(&format!("{url} answers 200"), WITHIN, async || {
         Ok(match reqwest::get(url).await {

@@ -1,11 +1,13 @@
-//! Files of other monitors, as they are saved in practice, become files that the control plane takes.
+//! Tests that realistic files from other monitoring tools import into resources that the control
+//! plane accepts.
 
 use crate::shell::Shell;
 use anyhow::{Context, Result, ensure};
 use std::path::{Path, PathBuf};
 
 const FILES: &str = concat!(env!("CARGO_MANIFEST_DIR"), "/import");
-/// The command with its files; how many monitors come of them; what is left out.
+/// Each import format with its input files, the expected number of monitors and the expected
+/// omissions.
 const PROGRAMS: [(&str, &[&str], usize, &[&str]); 6] = [
     ("openapi", &["openapi.yaml"], 2, &["POST /drinks", "--value id="]),
     ("curl", &["curl.txt"], 1, &["`if-none-match`"]),
@@ -25,7 +27,8 @@ const PROGRAMS: [(&str, &[&str], usize, &[&str]); 6] = [
     ("uptime-kuma", &["uptime-kuma.json"], 6, &["a notification", "a group", "`docker`"]),
 ];
 
-/// The same text as editors of other systems save it.
+/// Encodes `text` as plain UTF-8, and as UTF-8, UTF-16LE and UTF-16BE with a BOM and CRLF line
+/// endings.
 fn forms(text: &str) -> [Vec<u8>; 4] {
     let windows = text.replace('\n', "\r\n");
     let wide = |to: fn(u16) -> [u8; 2]| windows.encode_utf16().flat_map(to).collect::<Vec<u8>>();
@@ -37,7 +40,7 @@ fn forms(text: &str) -> [Vec<u8>; 4] {
     ]
 }
 
-/// Imports all, in each form, and asks the control plane whether it would take them.
+/// Imports every case in every encoding, and checks that the control plane would accept the result.
 pub(crate) async fn all(shell: &Shell, folder: &Path) -> Result<()> {
     for (program, names, monitors, left_out) in PROGRAMS {
         let texts: Vec<String> = names
@@ -52,6 +55,7 @@ pub(crate) async fn all(shell: &Shell, folder: &Path) -> Result<()> {
                 std::fs::write(&file, &forms(text)[form])?;
                 files.push(file);
             }
+
             let mut words = vec!["import", program];
             words.extend(files.iter().filter_map(|file| file.to_str()));
             let ran = shell.run(&words).await?;
@@ -66,11 +70,12 @@ pub(crate) async fn all(shell: &Shell, folder: &Path) -> Result<()> {
             let same = first.get_or_insert_with(|| ran.out.clone());
             ensure!(*same == ran.out, "{program} in form {form}: {}\n{same}", ran.out);
         }
+
         let file = folder.join(format!("{program}.yaml"));
         std::fs::write(&file, first.context("an import")?)?;
         let path = file.to_str().context("a path of text")?;
         let ran = shell.run(&["diff", "-f", path, "--source", program, "--take-over"]).await?;
-        // One is there already, by the same name.
+        // Count updated monitors as well as new ones, because one of the names already exists.
         let taken = ran.out.lines().filter(|line| line.contains(" Monitor ")).count();
         ensure!(ran.code == Some(7) && taken == monitors, "{program}: {ran:?}");
     }

@@ -1,8 +1,9 @@
-//! `kill -9`, at random, 50 times: of the control plane and of agents, while the
-//! target breaks and recovers. Afterwards everything that was acknowledged is
-//! stored once, and every page was delivered.
+//! Sends 50 random `SIGKILL`s to the control plane and agents while the target fails and recovers.
+//! Afterwards, every acknowledged result must be stored exactly once, and every alert must be
+//! delivered.
 //!
-//! The seed is fixed. `make campaign NAME=kills` sets random ones with `HYPERVERGE_TEST_SEED`.
+//! The seed is fixed by default. `make campaign NAME=kills` passes random seeds in
+//! `HYPERVERGE_TEST_SEED`.
 
 use anyhow::{Result, ensure};
 use hyperverge_cli::demo::target::Switch;
@@ -19,16 +20,16 @@ use std::time::Duration;
 const REGIONS: [&str; 3] = ["eu-west", "us-east", "ap-south"];
 const MONITORS: [&str; 3] = ["checkout", "search", "login"];
 const KILLS: u32 = 50;
-/// One kill in so many hits the control plane.
+/// On average, one in this many kills targets the control plane.
 const CONTROL_PLANE_SHARE: u32 = 4;
-/// After a kill the fleet runs for this long, in ms, before the next.
+/// Range of the delay between kills, in milliseconds.
 const PAUSE_MS: std::ops::Range<u64> = 100..4_000;
-/// Receivers take this long to answer, so that kills strike between a notice's arrival and
-/// our knowing of it.
+/// Receivers respond slowly so that some kills happen after a notification arrives, but before its
+/// delivery is recorded.
 const SLOW_ANSWER: Duration = Duration::from_millis(700);
 const WITHIN: Duration = Duration::from_secs(60);
 const GO_ON: Duration = Duration::from_secs(3);
-/// Until spools are empty, incidents are resolved and notices are out.
+/// Time allowed for spools to drain, incidents to resolve and notifications to be delivered.
 const SETTLED_WITHIN: Duration = Duration::from_secs(180);
 
 #[tokio::test(flavor = "multi_thread")]
@@ -46,8 +47,9 @@ async fn after_fifty_kills_nothing_acknowledged_is_missing_and_every_page_is_out
     let mut bed = Bed::raise(setup).await?;
     bed.make_channels().await?;
     bed.receiver()?.set_delay(SLOW_ANSWER)?;
+
     let mut monitors = Vec::new();
-    // Three troubles within two minutes would be called flapping and held together.
+    // Disable flap detection, which would merge three outages within two minutes into one incident.
     let policy = json!({ "flap": { "changes": 0 } });
     for name in MONITORS {
         let more = json!({ "regions": REGIONS, "policy": policy });
@@ -61,7 +63,7 @@ async fn after_fifty_kills_nothing_acknowledged_is_missing_and_every_page_is_out
     for kill in 0..KILLS {
         throw_switch(&bed, kill);
         kill_one(&mut bed, &mut rng).await?;
-        // When to strike is the experiment, not a wait for something.
+        // This sleep randomises the time of the next kill, so there is no condition to wait for.
         tokio::time::sleep(Duration::from_millis(rng.random_range(PAUSE_MS))).await;
     }
 
@@ -89,7 +91,8 @@ fn seed() -> Result<u64> {
     Ok(seed)
 }
 
-/// Two outages for all, with one for a single region between them.
+/// Sets the target's state for the given kill. The run has two global outages, with a single-region
+/// outage between them.
 fn throw_switch(bed: &Bed, kill: u32) {
     bed.target.set(match kill {
         8..16 | 34..42 => Switch::BrokenForAll,
@@ -98,7 +101,7 @@ fn throw_switch(bed: &Bed, kill: u32) {
     });
 }
 
-/// Kills one program, and starts it again as its service manager would.
+/// Kills a random process and restarts it, as a service manager would.
 async fn kill_one(bed: &mut Bed, rng: &mut StdRng) -> Result<()> {
     if rng.random_ratio(1, CONTROL_PLANE_SHARE) {
         bed.control_plane.kill().await?;
@@ -109,7 +112,7 @@ async fn kill_one(bed: &mut Bed, rng: &mut StdRng) -> Result<()> {
     bed.agents[agent].start()
 }
 
-/// Waits until no incident is open and nothing is left to be told.
+/// Waits until no incident is open and no notification is pending.
 async fn until_notices_are_out(database: &Database) -> Result<()> {
     until("every notice is out", SETTLED_WITHIN, async || {
         let open: Vec<_> =
@@ -127,19 +130,21 @@ async fn until_notices_are_out(database: &Database) -> Result<()> {
     .await
 }
 
-/// Every incident that paged was told on both channels: its opening, or an end that
-/// includes it, and its end. Answers how many there were.
+/// Checks that both channels received the opening and resolution of every alerted incident, and
+/// returns the number of incidents. The opening may be included in the resolution.
 async fn every_page_arrived(bed: &Bed, database: &Database) -> Result<usize> {
     let deliveries = database.deliveries().await?;
     let dead: Vec<_> = deliveries.iter().filter(|delivery| delivery.state == "dead").collect();
     ensure!(dead.is_empty(), "dead letters: {dead:?}");
+
     let incidents = database.incidents().await?;
     let about_monitors =
         |incident: &&IncidentRow| incident.subject_kind == "monitor" && incident.paged;
     let paged: Vec<_> = incidents.iter().filter(about_monitors).collect();
-    // Each monitor was down for eight kills in a row, twice; whether that is one incident or
-    // two depends on who was killed in between.
+    // Each monitor had two outages of eight kills each. They form one or two incidents, depending
+    // on which processes were killed in between.
     ensure!(paged.len() >= MONITORS.len(), "the outages paged nobody: {incidents:?}");
+
     let (webhooks, emails) = (bed.receiver()?.webhooks()?, bed.receiver()?.emails()?);
     repeats_keep_their_id(&webhooks, &emails)?;
     for incident in &paged {
@@ -150,11 +155,12 @@ async fn every_page_arrived(bed: &Bed, database: &Database) -> Result<usize> {
     Ok(paged.len())
 }
 
-/// Ensures that people heard on both channels that `incident` began and ended: by itself, or
-/// else through the incident that speaks for its group.
+/// Checks that both channels received the opening and resolution of `incident`, either directly or
+/// through its group's lead incident.
 fn was_told(bed: &Bed, incident: &IncidentRow, webhooks: &[Webhook]) -> Result<()> {
     let alone = bed.told(&incident.id.to_string())?.iter().any(|told| !told.is_empty());
-    let speaker = incident.lead.filter(|_| !alone).unwrap_or(incident.id).to_string();
+    let speaker =
+        if alone { incident.id } else { incident.lead.unwrap_or(incident.id) }.to_string();
     let included = webhooks.iter().any(|webhook| {
         webhook.incident() == speaker && webhook.body["data"]["opening_included"] == true
     });
@@ -167,7 +173,8 @@ fn was_told(bed: &Bed, incident: &IncidentRow, webhooks: &[Webhook]) -> Result<(
     Ok(())
 }
 
-/// A notice that a crash had sent again has the same id, so that a receiver can tell.
+/// Checks that a notification resent after a crash keeps its ID, so that receivers can deduplicate
+/// it.
 fn repeats_keep_their_id(webhooks: &[Webhook], emails: &[Email]) -> Result<()> {
     let mut ids = BTreeMap::new();
     for webhook in webhooks {
@@ -176,6 +183,7 @@ fn repeats_keep_their_id(webhooks: &[Webhook], emails: &[Email]) -> Result<()> {
         let first = *ids.entry(event).or_insert(id);
         ensure!(first == id, "{event:?} was told as {first} and as {id}");
     }
+
     let mut ids = BTreeMap::new();
     for email in emails {
         let id = &email.headers["message-id"];

@@ -1,5 +1,5 @@
-//! Every kind of monitor, from the API through a real agent and back: what was
-//! asked for is probed, judged, and shown with the facts of its kind.
+//! Tests each kind of monitor from the API through a real agent, including its verdict and
+//! kind-specific details.
 
 use anyhow::{Context, Result, ensure};
 use hyperverge_e2e::clock::wall;
@@ -36,6 +36,7 @@ async fn each_kind_is_probed_judged_and_shown() -> Result<()> {
     });
     let ntp = bed.make_monitor("clock", "1s", ntp).await?;
     let flow = bed.make_monitor("order", "5s", over_the_api(&bed.control_plane.url())).await?;
+
     for monitor in [&http, &tcp, &dns, &ntp, &flow] {
         bed.until_up(monitor, 1, WITHIN).await?;
     }
@@ -53,7 +54,7 @@ async fn each_kind_is_probed_judged_and_shown() -> Result<()> {
     let stored = bed.client.get::<Value>(&format!("monitors/{flow}")).await?.to_string();
     ensure!(stored.contains("Bearer {{token}}") && !stored.contains(OWNER.1), "{stored}");
 
-    // Nobody speaks TLS there, and no agent may call that anything but down.
+    // The greeting server doesn't support TLS, so this monitor must be down.
     let tls = json!({ "kind": "tls", "target": greeting.to_string() });
     let tls = bed.make_monitor("certificate", "1s", tls).await?;
     let seen = bed.until_regions(&tls, "it is down", WITHIN, |seen| seen.verdict == "down").await?;
@@ -61,7 +62,7 @@ async fn each_kind_is_probed_judged_and_shown() -> Result<()> {
     bed.finish().await
 }
 
-/// Signs in, and creates, reads and deletes a record.
+/// Returns a flow that signs in to the API, and then creates, reads and deletes a silence.
 fn over_the_api(url: &str) -> Value {
     let headers = json!({ "authorization": "Bearer {{token}}" });
     let login = json!({ "email": OWNER.0, "password": OWNER.1 }).to_string();
@@ -79,7 +80,7 @@ fn over_the_api(url: &str) -> Value {
     ] } })
 }
 
-/// The newest check's facts, as the API shows them.
+/// Fetches the details of the monitor's latest check from the API.
 async fn shown(bed: &Bed, monitor: &str) -> Result<Value> {
     let path = format!("monitors/{monitor}/regions");
     let answer: Value = bed.client.get(&path).await?;

@@ -1,4 +1,4 @@
-//! Searches for planted secrets in what the control plane answers, stores, logs and sends.
+//! Searches the control plane's responses, files, logs and notifications for canary secrets.
 
 use crate::planted::PLANTED;
 use anyhow::{Context, Result, ensure};
@@ -11,13 +11,14 @@ use std::time::Duration;
 pub(crate) const WITHIN: Duration = Duration::from_secs(60);
 const PASSPHRASE: (&str, &str) = ("HYPERVERGE_BACKUP_PASSPHRASE", "for this test only");
 
-/// Waits until the monitors, given by name and id, are down and both channels have a notification.
+/// Waits until all monitors, given as `(name, ID)` pairs, are down and both channels have been
+/// notified.
 pub(crate) async fn until_notified(bed: &Bed, monitors: &[(String, String)]) -> Result<()> {
     for (name, id) in monitors {
         let failed = |seen: &MonitorRegions| seen.verdict == "down";
         bed.until_regions(id, &format!("{name} is down"), WITHIN, failed).await?;
     }
-    // All monitors have one host, so one notification is about all of them.
+    // The monitors share a host, so they are grouped into a single notification.
     until("people are notified", WITHIN, async || {
         let (webhooks, mails) = (bed.receiver()?.webhooks()?, bed.receiver()?.emails()?);
         let arrived =
@@ -27,7 +28,7 @@ pub(crate) async fn until_notified(bed: &Bed, monitors: &[(String, String)]) -> 
     .await
 }
 
-/// Fails if any GET of the API answers with one of the `secrets`.
+/// Fails if the response of any GET endpoint contains one of `secrets`.
 pub(crate) async fn search_answers(bed: &Bed, secrets: &[&str]) -> Result<()> {
     for (path, answer) in &answers::record(&bed.client, &clock::timestamp()).await? {
         for secret in secrets {
@@ -37,7 +38,7 @@ pub(crate) async fn search_answers(bed: &Bed, secrets: &[&str]) -> Result<()> {
     Ok(())
 }
 
-/// Fails if the control plane's folder, a backup or a log has one of the `secrets`.
+/// Fails if the control plane's data directory, a backup or a log contains one of `secrets`.
 pub(crate) async fn search_files(bed: &Bed, secrets: &[&str]) -> Result<()> {
     let backup = bed.control_plane.database().with_file_name("backup").display().to_string();
     bed.control_plane.run(&["backup", &backup], &[PASSPHRASE]).await?;
@@ -54,7 +55,7 @@ pub(crate) async fn search_files(bed: &Bed, secrets: &[&str]) -> Result<()> {
     Ok(())
 }
 
-/// Fails if a mail or the body of a webhook has a planted secret.
+/// Fails if any email or webhook body contains the canary.
 pub(crate) fn search_notifications(bed: &Bed) -> Result<()> {
     for mail in bed.receiver()?.emails()? {
         ensure!(!format!("{mail:?}").contains(PLANTED), "{mail:?}");

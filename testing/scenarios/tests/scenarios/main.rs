@@ -1,5 +1,5 @@
-//! The end-to-end scenarios, one file each. Every one has a HyperVerge of its
-//! own, so they do not disturb each other.
+//! End-to-end scenarios, one per module. Each runs its own installation, so that tests are
+//! isolated.
 
 mod as_code;
 mod commands;

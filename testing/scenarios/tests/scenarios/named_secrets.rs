@@ -1,5 +1,5 @@
-//! No value of a named secret, old or new, is in anything that the control plane stores, logs,
-//! answers or sends.
+//! Tests that neither the old nor the new value of a named secret appears in the control plane's
+//! files, logs, responses or notifications.
 
 use crate::leaks::{WITHIN, search_answers, search_files, search_notifications, until_notified};
 use crate::planted::{PLANTED, Targets, secret};
@@ -10,9 +10,10 @@ use hyperverge_e2e::{Bed, Setup, clock};
 use serde_json::{Value, json};
 
 const ENTERED: &str = "entered";
-/// With a reference this long, Alertmanager's channel gets a token in place of a password.
+/// This name is long enough that the Alertmanager channel uses the secret as a token rather than a
+/// password.
 const FROM_FILE: &str = "from_a_file_that_the_operator_has_allowed";
-/// The first words of the values. They are no secret, so a monitor may expect them.
+/// The prefix of the initial value. Prefixes aren't secret, so monitors can assert on them.
 const OLD: &str = "initial";
 const NEW: &str = "rotated";
 const SETTINGS: [(&str, &str); 2] = [
@@ -54,6 +55,7 @@ async fn named_secrets_are_found_nowhere_after_a_rotation() -> Result<()> {
     for channel in &channels {
         send_test(&bed, channel).await?;
     }
+
     refuse_unfit_value(&bed).await?;
     search_answers(&bed, &[PLANTED, &targets.key_line]).await?;
     search_files(&bed, &[PLANTED, &targets.key_line]).await?;
@@ -61,7 +63,8 @@ async fn named_secrets_are_found_nowhere_after_a_rotation() -> Result<()> {
     bed.finish().await
 }
 
-/// The two values differ throughout, so that redacting one does not hide the other.
+/// Builds a secret value that repeats `prefix` throughout, so that redacting one value can't hide a
+/// leak of the other.
 fn value(first_word: &str) -> String {
     format!("{first_word}{}", secret(24).replace(PLANTED, &format!("{PLANTED}{first_word}")))
 }
@@ -70,7 +73,7 @@ fn reference(name: &str) -> String {
     format!("{{{{secret.{name}}}}}")
 }
 
-/// `field` is `value` or `source`.
+/// Creates a named secret. `field` is either `value` or `source`.
 async fn create(bed: &Bed, name: &str, field: &str, content: Value) -> Result<()> {
     let new = json!({ "name": name, "hosts": ["127.0.0.1"], field: content });
     let made: Value = bed.client.post("secrets", &new).await?;
@@ -78,7 +81,7 @@ async fn create(bed: &Bed, name: &str, field: &str, content: Value) -> Result<()
     Ok(())
 }
 
-/// Makes a monitor for each secret, which is up only while its target repeats the new value.
+/// Creates one monitor per secret, which is only up while its target echoes the rotated value.
 async fn make_witnesses(bed: &Bed, targets: &Targets) -> Result<Vec<(String, String)>> {
     let mut made = Vec::new();
     for name in [ENTERED, FROM_FILE] {
@@ -99,7 +102,7 @@ async fn until_checked_again(bed: &Bed, monitors: &[(String, String)]) -> Result
     for (name, id) in monitors {
         until(&format!("{name} is checked again"), WITHIN, async || {
             let latest: Value = bed.client.get(&format!("monitors/{id}/results?limit=1")).await?;
-            // Times of the API have equal lengths, so their texts compare like times.
+            // API timestamps have a fixed width, so they can be compared as strings.
             let is_new = latest["items"][0]["due_at"].as_str().is_some_and(|due| *due > *now);
             Ok(if is_new { Seen::Yes(()) } else { Seen::NotYet(latest.to_string()) })
         })
@@ -108,7 +111,8 @@ async fn until_checked_again(bed: &Bed, monitors: &[(String, String)]) -> Result
     Ok(())
 }
 
-/// No header takes a line break. The error must not quote the value.
+/// Checks that a value with a line break, which is invalid in a header, is rejected without being
+/// quoted in the error.
 async fn refuse_unfit_value(bed: &Bed) -> Result<()> {
     let change = json!({ "value": format!("{PLANTED}\n{PLANTED}") });
     let answer = bed.client.patch::<Value>(&format!("secrets/{ENTERED}"), &change).await;

@@ -1,5 +1,5 @@
-//! The main job: an outage is seen from three regions, judged, told, and its
-//! end too; each once per channel, signed so that others can verify it.
+//! Tests the core workflow: three regions detect an outage, and each channel receives one alert and
+//! one recovery notification. Webhook signatures are verified independently.
 
 use anyhow::{Context, Result, ensure};
 use hyperverge_cli::demo::target::Switch;
@@ -10,7 +10,7 @@ use std::time::Duration;
 
 const REGIONS: [&str; 3] = ["eu-west", "us-east", "ap-south"];
 const WITHIN: Duration = Duration::from_secs(60);
-/// Longer than the group wait of 5 s after which a page goes out.
+/// How long to wait for unexpected notifications. This exceeds the 5-second group wait.
 const QUIET: Duration = Duration::from_secs(8);
 
 #[tokio::test(flavor = "multi_thread")]
@@ -45,7 +45,7 @@ async fn outage_is_seen_judged_and_notified_once() -> Result<()> {
     bed.until_told(&local.id.to_string(), &["opened", "resolved"], WITHIN).await?;
     bed.until_up(&monitor, REGIONS.len(), WITHIN).await?;
 
-    // Whatever else would have been told had as long as the quiet part to arrive.
+    // Give any extra notifications time to arrive.
     bed.until_reported_for(&monitor, &REGIONS, QUIET, WITHIN).await?;
     let (webhooks, emails) = (bed.receiver()?.webhooks()?, bed.receiver()?.emails()?);
     ensure!(webhooks.len() == 2 && emails.len() == 2, "{webhooks:?}\n{emails:?}");
@@ -80,6 +80,7 @@ fn email_is_sane(email: &Email, target: &str, incident: &str) -> Result<()> {
     for header in ["from", "date", "message-id", "subject"] {
         ensure!(email.headers.contains_key(header), "no {header}: {email:?}");
     }
+
     ensure!(email.subject().contains("checkout"), "{}", email.subject());
     ensure!(email.text.contains(target), "it does not say what is watched: {}", email.text);
     ensure!(email.text.contains(incident), "it does not link the incident: {}", email.text);

@@ -1,4 +1,5 @@
-//! Monitors whose targets answer with cookies and tokens of their own. No monitor knows these.
+//! Builds monitors whose targets respond with their own cookies and tokens, which appear in no
+//! monitor's configuration.
 
 use crate::planted::PLANTED;
 use anyhow::Result;
@@ -19,12 +20,12 @@ fn answer(status: &str) -> String {
     format!("HTTP/1.1 {status}\r\n{head}\r\nContent-Length: {}\r\n\r\n{body}", body.len())
 }
 
-/// Says `line` to everybody, before they have asked.
+/// Starts a TCP server that sends `line` to each client as soon as it connects.
 fn greeting(line: String) -> Result<SocketAddr> {
     let listener = TcpListener::bind((Ipv4Addr::LOCALHOST, 0))?;
     let address = listener.local_addr()?;
     std::thread::spawn(move || {
-        // A closed connection would lose the line.
+        // Keep the connections open, because closing one could discard the line.
         let greeted =
             listener.incoming().flatten().filter(|mut it| it.write_all(line.as_bytes()).is_ok());
         greeted.collect::<Vec<_>>()
@@ -43,7 +44,8 @@ fn datagrams() -> Result<SocketAddr> {
     Ok(address)
 }
 
-/// The options of monitors that fail. Other kinds show no text of an answer.
+/// Returns failing monitor specifications for `kind`. The list is empty for kinds whose results
+/// never quote a response.
 fn monitors(kind: Kind) -> Result<Vec<Value>> {
     let here = Ipv4Addr::LOCALHOST.into();
     let (ok, broken) = (
@@ -90,7 +92,7 @@ fn monitors(kind: Kind) -> Result<Vec<Value>> {
     })
 }
 
-/// Makes these monitors. Returns their names and ids.
+/// Creates the monitors whose targets respond with secrets, and returns their names and IDs.
 pub(crate) async fn plant_answers(bed: &Bed) -> Result<Vec<(String, String)>> {
     let mut made = Vec::new();
     for kind in Kind::ALL {

@@ -1,4 +1,4 @@
-//! Creates the monitors and channels of [`crate::planted`] through the API.
+//! Creates the canary monitors and channels defined in [`crate::planted`] through the API.
 
 use crate::planted::{PLANTED, Targets, channel, monitor};
 use anyhow::{Context, Result, ensure};
@@ -10,7 +10,7 @@ use strum::VariantArray;
 
 pub(crate) const REGION: &str = "eu-west";
 
-/// Makes the usual channels, with `secret` in the URL of the webhook.
+/// Creates the default channels, with `secret` in the webhook's URL.
 pub(crate) async fn plant_webhook(bed: &Bed, secret: &str) -> Result<()> {
     bed.make_channels().await?;
     let url = format!("{}?token={secret}", bed.receiver()?.webhook_url(WEBHOOK_CHANNEL));
@@ -19,7 +19,7 @@ pub(crate) async fn plant_webhook(bed: &Bed, secret: &str) -> Result<()> {
     Ok(())
 }
 
-/// Makes a failing monitor for each kind and secret. Returns their names and ids.
+/// Creates a failing monitor for each kind and secret, and returns their names and IDs.
 pub(crate) async fn plant_monitors(
     bed: &Bed,
     targets: &Targets,
@@ -38,7 +38,8 @@ pub(crate) async fn plant_monitors(
     Ok(made)
 }
 
-/// Makes a channel for each kind and secret, and lets it send a test. Returns their ids.
+/// Creates a channel for each kind and secret, sends a test notification through each, and returns
+/// their IDs.
 pub(crate) async fn plant_channels(
     bed: &Bed,
     targets: &Targets,
@@ -60,7 +61,8 @@ pub(crate) async fn plant_channels(
     Ok(ids)
 }
 
-/// Lets a channel send a test, whose receiver repeats the request.
+/// Sends a test notification to a receiver that echoes it, and checks that the result contains no
+/// canary.
 pub(crate) async fn send_test(bed: &Bed, channel: &str) -> Result<()> {
     let tested: Value = bed.client.post(&format!("channels/{channel}/test"), &json!({})).await?;
     ensure!(!tested.to_string().contains(PLANTED), "{tested}");

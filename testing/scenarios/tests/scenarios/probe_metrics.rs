@@ -1,5 +1,5 @@
-//! The newest results as Prometheus scrapes them, beside those of a real `blackbox_exporter` that
-//! checks the same target.
+//! Compares the probe metrics that Prometheus scrapes with those of a real `blackbox_exporter`
+//! checking the same target.
 
 use anyhow::{Context, Result, ensure};
 use hyperverge_cli::fleet::{Process, ReservedPort};
@@ -18,10 +18,11 @@ const MODULES: &str = "modules:
   icmp: {prober: icmp, icmp: {preferred_ip_protocol: ip4}}
   tls: {prober: tcp, tcp: {preferred_ip_protocol: ip4, tls: true, tls_config: {insecure_skip_verify: true}}}
 ";
-/// The metrics that `blackbox_exporter` does not have.
+/// Metrics that HyperVerge exports but `blackbox_exporter` doesn't.
 const OURS: [&str; 4] =
     ["probe_good_checks_ratio", "probe_measurement", "probe_monitor_info", "probe_objective_"];
-/// What both must say of one target. Durations differ.
+/// Metrics for which both exporters must report the same value. Durations are excluded, because
+/// they vary.
 const EQUAL: [&str; 5] = [
     "probe_success",
     "probe_ip_protocol",
@@ -49,6 +50,7 @@ async fn prometheus_scrapes_what_blackbox_exporter_would_say() -> Result<()> {
         let (here, there) = (values(&ours, name), values(http, name));
         ensure!(here == there, "{name} is {here:?}, and {there:?} by blackbox_exporter");
     }
+
     let phases = |text: &str| -> BTreeSet<String> {
         let lines = text.lines().filter(|line| line.starts_with("probe_http_duration_seconds{"));
         lines
@@ -63,7 +65,8 @@ async fn prometheus_scrapes_what_blackbox_exporter_would_say() -> Result<()> {
     let labels = &found[0].labels;
     ensure!(labels["monitor"] == "page" && labels["region"] == "eu-west", "{labels}");
 
-    // Nobody looks any more: no data is neither up nor down.
+    // With the agent stopped, the series must disappear, because missing data is neither up nor
+    // down.
     bed.agent("eu-west")?.terminate().await?;
     prometheus.until("probe_success", <[_]>::is_empty).await?;
     prometheus.stop().await?;
@@ -75,7 +78,7 @@ fn each_query_of_the_dashboards_has_an_answer() -> Result<()> {
     crate::timeline::run_module(&["harness.fleet", "dashboards"])
 }
 
-/// As `docs/operations/monitoring.md` shows it.
+/// Returns the scrape configuration documented in `docs/operations/monitoring.md`.
 fn job(bed: &Bed) -> String {
     let address = bed.control_plane.url();
     let address = address.trim_start_matches("http://");
@@ -88,7 +91,8 @@ fn job(bed: &Bed) -> String {
     )
 }
 
-/// Each module's answer about a target of its kind.
+/// Probes a suitable target with each `blackbox_exporter` module, and returns the metrics by
+/// module.
 async fn theirs(bed: &Bed) -> Result<BTreeMap<&'static str, String>> {
     let folder = tempfile::tempdir()?;
     let config = folder.path().join("blackbox.yml");
@@ -102,6 +106,7 @@ async fn theirs(bed: &Bed) -> Result<BTreeMap<&'static str, String>> {
     let log = folder.path().join("blackbox.log");
     let program = Path::new("/usr/bin/prometheus-blackbox-exporter");
     let exporter = Process::start("blackbox_exporter", program, &arguments, &[], &log)?;
+
     let (tls, _) = targets::tls(Ipv4Addr::LOCALHOST.into(), "good.test")?;
     let mut answers = BTreeMap::new();
     for (module, target) in
@@ -129,7 +134,7 @@ fn types_of<'a>(answers: &'a BTreeMap<&str, String>) -> BTreeSet<&'a str> {
     answers.values().flat_map(|text| types(text)).collect()
 }
 
-/// The values of the series called `name`.
+/// Returns the values of all series of the metric `name`.
 fn values(text: &str, name: &str) -> Vec<f64> {
     let is_it =
         |line: &&str| line.strip_prefix(name).is_some_and(|rest| rest.starts_with([' ', '{']));

@@ -1,4 +1,5 @@
-//! An installation of each released version opens whole with today's programs.
+//! Tests that an installation from each released version works with the current binaries, without
+//! data loss.
 
 use anyhow::{Context, Result, ensure};
 use hyperverge_cli::client::Client;
@@ -15,9 +16,10 @@ use serde_json::{Value, json};
 use std::path::Path;
 use std::time::Duration;
 
-/// The recorded monitor's secret. Version 0.1.0 stored it readable.
+/// The recorded monitor's secret, which version 0.1.0 stored in plain text.
 const TOKEN: &str = "a-token";
-/// The exact answers that differ because charts show the sum of the phases (docs/upgrades.md).
+/// The exact API differences that are expected because charts now show the sum of the phases (see
+/// `docs/upgrades.md`).
 const CORRECTED: &str = include_str!("../../released/format-2/corrected.txt");
 /// For this long after a recording, the API treats the stopped agents as lagging, and therefore
 /// reports healthy monitors as `unknown`.
@@ -72,26 +74,30 @@ async fn open(format: u8, archive: &str) -> Result<()> {
         let locations = token.find_in_database(&bed).await?;
         ensure!(!locations.is_empty(), "the recording should contain a plain-text enrolment token");
     }
+
     bed.control_plane.set_roles(Some(API_ONLY));
     let database = bed.control_plane.database();
-    // An upgrade from format 3 encrypts nothing, so it waits for no older control plane.
+    // Only upgrades from formats 1 and 2 encrypt data, so only they wait for an older control plane
+    // to exit.
     if database.exists() && format < 3 {
         start_beside_an_older_one(&mut bed.control_plane, &database).await?;
     } else {
         bed.control_plane.start().await?;
     }
+
     compare_responses(&bed, &recorded).await?;
     if let Some(credentials) = &recorded.credentials {
         use_credentials(&bed, credentials).await?;
     }
     let monitor = bed.id_of("monitors", OUTAGE).await?;
     move_to_this_test(&bed, &monitor).await?;
+
     bed.control_plane.terminate().await?;
     if let Some(token) = &recorded.enrollment_token {
         token.extend_expiry(&bed).await?;
     }
     bed.control_plane.set_roles(None);
-    // With a provider, only an account that is known to have a password counts as local.
+    // Enable SSO, so that an account only counts as local if it is known to have a password.
     bed.control_plane.set_variable("HYPERVERGE_OIDC__ISSUER", &bed.target.url());
     bed.control_plane.start().await?;
     if recorded.credentials.is_some() {
@@ -110,6 +116,7 @@ async fn open(format: u8, archive: &str) -> Result<()> {
         let token = recorded.enrollment_token.as_ref().context("no enrolment token is recorded")?;
         installation::check_format_4(&bed, token).await?;
     }
+
     until_nothing_is_readable(&database).await?;
     for region in REGIONS {
         until_spool_is_delivered(&bed, &monitor, region, &recorded).await?;
@@ -130,7 +137,8 @@ async fn compare_responses(bed: &Bed, recorded: &Recorded) -> Result<()> {
     Ok(())
 }
 
-/// The job reports at its old address, and old tokens follow the person behind them.
+/// Checks that the old ping URL still works, and that old API tokens reflect their owner's current
+/// access.
 async fn use_credentials(bed: &Bed, credentials: &Credentials) -> Result<()> {
     installation::post_form(bed, &credentials.ping_path, "").await?;
     let role_of = async |token: &String| -> Result<Value> {
@@ -140,6 +148,7 @@ async fn use_credentials(bed: &Bed, credentials: &Credentials) -> Result<()> {
     };
     ensure!(role_of(&credentials.token_of_former_admin).await.is_err(), "it outlasts its person");
     ensure!(role_of(&credentials.token_of_token).await? == "admin");
+
     let people: Value = bed.client.get("people").await?;
     let admin = people["items"].as_array().into_iter().flatten().find(|one| one["email"] == ADMIN);
     let path = format!("people/{}", admin.and_then(|one| one["id"].as_str()).context("no admin")?);
@@ -148,14 +157,16 @@ async fn use_credentials(bed: &Bed, credentials: &Credentials) -> Result<()> {
     Ok(())
 }
 
-/// While another process has the database open, the upgrade waits and names it.
+/// Checks that the upgrade waits while another process has the database open, and logs that
+/// process's ID.
 async fn start_beside_an_older_one(
     control_plane: &mut ControlPlane,
     database: &Path,
 ) -> Result<()> {
     let older = Database::open(database).await?;
-    // From its first query on, a connection holds a lock on the file.
+    // Run a query, because a connection only locks the file after its first query.
     older.lanes().await?;
+
     let folder = database.parent().and_then(Path::parent).context("a folder")?;
     let log = folder.join("logs/control-plane.log");
     let named = async {
@@ -172,7 +183,8 @@ async fn start_beside_an_older_one(
     Ok(())
 }
 
-/// The released version stored a secret, and SQLite keeps what was deleted until it is overwritten.
+/// Waits until no file contains the secret that the old version stored. SQLite keeps deleted data
+/// until it is overwritten.
 async fn until_nothing_is_readable(database: &Path) -> Result<()> {
     let Some(folder) = database.parent().filter(|_| database.exists()) else { return Ok(()) };
     until("no file of the control plane holds a secret", WITHIN, async || {
@@ -182,7 +194,8 @@ async fn until_nothing_is_readable(database: &Path) -> Result<()> {
     .await
 }
 
-/// Nobody serves the recorded addresses any more. The channel still signs with the secret of its creation.
+/// Points the recorded channel and monitor at this test's servers, and checks that the channel
+/// still signs with its original secret.
 async fn move_to_this_test(bed: &Bed, monitor: &str) -> Result<()> {
     let receiver = bed.receiver()?;
     let config = json!({ "config": { "url": receiver.webhook_url(WEBHOOK_CHANNEL) } });
@@ -190,7 +203,8 @@ async fn move_to_this_test(bed: &Bed, monitor: &str) -> Result<()> {
     bed.client.patch::<Value>(&channel, &config).await?;
     bed.client.post::<Value>(&format!("{channel}/test"), &json!({})).await?;
     ensure!(receiver.webhooks()?.len() == 1, "the test notification did not arrive");
-    // Another target gets the token only from who knows it.
+
+    // Changing the target must require the token to be entered again.
     let target = json!({ "target": bed.target.url() });
     let refused = bed.client.patch::<Value>(&format!("monitors/{monitor}"), &target).await;
     ensure!(refused.is_err(), "a stored token went to another target");
@@ -199,7 +213,8 @@ async fn move_to_this_test(bed: &Bed, monitor: &str) -> Result<()> {
     Ok(())
 }
 
-/// Waits until results are there that `region`'s agent saw while it had no control plane.
+/// Waits until the results that `region`'s agent spooled during the control plane outage have been
+/// stored.
 async fn until_spool_is_delivered(
     bed: &Bed,
     monitor: &str,
@@ -207,7 +222,7 @@ async fn until_spool_is_delivered(
     recorded: &Recorded,
 ) -> Result<()> {
     let path = format!("monitors/{monitor}/results?limit=200&region={region}");
-    // Times of the API have equal lengths, so their texts compare like times.
+    // API timestamps have a fixed width, so they can be compared as strings.
     let away = recorded.away_since.as_str()..recorded.away_until.as_str();
     until(&format!("the spool of {region} is delivered"), WITHIN, async || {
         let results: Value = bed.client.get(&path).await?;

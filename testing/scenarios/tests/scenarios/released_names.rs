@@ -1,5 +1,5 @@
-//! Names that users of the released versions rely on: the API, the command line and metrics. The tests of both
-//! programs compare configuration files.
+//! Tests backward compatibility of the API, CLI and metrics with all released versions.
+//! Configuration files are covered by the agent's and control plane's own tests.
 
 use anyhow::{Context, Result, ensure};
 use hyperverge_e2e::installation::{self, Release};
@@ -43,13 +43,13 @@ fn released_metrics_keep_their_names_kinds_and_labels() -> Result<()> {
     Ok(())
 }
 
-/// The lines of a file of every release.
+/// Concatenates the file `name` from every release.
 fn read_of_all(name: &str) -> Result<String> {
     let read = |release: Release| Ok(std::fs::read_to_string(release.folder.join(name))?);
     Release::all()?.into_iter().map(read).collect()
 }
 
-/// A row is `| name | kind | labels | description |`.
+/// Removes the last column from a `| name | kind | labels | description |` row.
 fn without_description(row: &str) -> &str {
     row.match_indices('|').nth(3).map_or(row, |(end, _)| &row[..end])
 }

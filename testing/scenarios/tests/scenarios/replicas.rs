@@ -1,6 +1,5 @@
-//! Several replicas with split roles on one PostgreSQL, one of which is killed in
-//! the middle of an outage: the incident, its page and its end are as if there
-//! had been one process.
+//! Kills one of several split-role replicas on PostgreSQL during an outage. The incident and its
+//! notifications must be the same as with a single process.
 
 use anyhow::{Result, ensure};
 use hyperverge_cli::demo::target::Switch;
@@ -11,7 +10,8 @@ use std::time::Duration;
 const REGIONS: [&str; 3] = ["eu-west", "us-east", "ap-south"];
 const WITHIN: Duration = Duration::from_secs(60);
 const GO_ON: Duration = Duration::from_secs(3);
-/// Sessions of the killed gateway time out before its agents go to the other.
+/// Allows for the killed gateway's sessions to time out before its agents reconnect to the other
+/// gateway.
 const HANDED_OVER_WITHIN: Duration = Duration::from_secs(120);
 
 #[tokio::test(flavor = "multi_thread")]

@@ -1,5 +1,5 @@
-//! The control plane is set back to its backup while the agents go on: they deliver
-//! everything they hold, and an alert that waited in the backup is not sent.
+//! Restores the control plane from a backup while its agents keep running. The agents must deliver
+//! all spooled results, and an alert that was pending in the backup must not be sent.
 
 use anyhow::{Result, ensure};
 use hyperverge_cli::demo::target::Switch;
@@ -13,11 +13,11 @@ use uuid::Uuid;
 
 const REGIONS: [&str; 2] = ["eu-west", "us-east"];
 const WITHIN: Duration = Duration::from_secs(60);
-/// Batches between the backup and the restore: about three hours.
+/// Number of batches simulated between the backup and the restore, equivalent to about three hours.
 const BATCHES: i64 = 20_000;
-/// How long the agents go on after the backup.
+/// How long the agents keep reporting after the backup.
 const AHEAD: Duration = Duration::from_secs(4);
-/// Longer than an alert may wait after the restore.
+/// How long to wait for unexpected alerts. This exceeds the alert delay after the restore.
 const QUIET: Duration = Duration::from_secs(6);
 const GROUP_WAIT: &str = "HYPERVERGE_CORRELATOR__GROUP_WAIT";
 const PASSPHRASE: (&str, &str) = ("HYPERVERGE_BACKUP_PASSPHRASE", "correct horse battery");
@@ -26,7 +26,7 @@ const PASSPHRASE: (&str, &str) = ("HYPERVERGE_BACKUP_PASSPHRASE", "correct horse
 async fn agents_go_on_after_a_restore_and_nobody_is_alerted() -> Result<()> {
     let setup = Setup {
         regions: REGIONS.to_vec(),
-        // The alert waits long enough to be in the backup.
+        // Use a long group wait, so that the alert is still pending when the backup is taken.
         control_plane_env: vec![(GROUP_WAIT, "20s")],
         ..Setup::default()
     };
@@ -34,6 +34,7 @@ async fn agents_go_on_after_a_restore_and_nobody_is_alerted() -> Result<()> {
     bed.make_channels().await?;
     let monitor = bed.make_monitor("checkout", "1s", json!({ "regions": REGIONS })).await?;
     bed.until_up(&monitor, REGIONS.len(), WITHIN).await?;
+
     bed.target.set(Switch::BrokenForAll);
     let failing = |incident: &hyperverge_cli::client::Incident| incident.scope == "global";
     bed.until_incident(&monitor, "it fails everywhere", WITHIN, failing).await?;
@@ -41,24 +42,26 @@ async fn agents_go_on_after_a_restore_and_nobody_is_alerted() -> Result<()> {
     bed.control_plane.run(&["backup", &file], &[PASSPHRASE]).await?;
 
     bed.target.set(Switch::Good);
-    // Agents learn the numbers when they connect.
+    // Restart the control plane, because agents only learn the new batch numbers when they connect.
     ensure!(bed.control_plane.terminate().await?, "the control plane had to be killed");
     raise_lanes(&bed.control_plane.database(), BATCHES).await?;
     bed.control_plane.start().await?;
     bed.until_reported_for(&monitor, &REGIONS, AHEAD, WITHIN).await?;
     bed.until_up(&monitor, REGIONS.len(), WITHIN).await?;
+
     ensure!(bed.control_plane.terminate().await?, "the control plane had to be killed");
     let before: Vec<usize> = batches(&bed)?.iter().map(Vec::len).collect();
     let said = bed.control_plane.run(&["restore", "--replace", &file], &[PASSPHRASE]).await?;
     ensure!(said.contains("checkout opened: for no channel yet"), "{said}");
 
-    // An alert would go out at once.
+    // Shorten the group wait, so that any stale alert would be sent promptly.
     bed.control_plane.set_variable(GROUP_WAIT, "1s");
     bed.control_plane.start().await?;
     bed.until_up(&monitor, REGIONS.len(), WITHIN).await?;
     bed.until_reported_for(&monitor, &REGIONS, QUIET, WITHIN).await?;
     let arrived = bed.receiver()?.arrivals()?;
     ensure!(arrived.is_empty(), "somebody was alerted: {arrived:?}");
+
     let database = Database::open(&bed.control_plane.database()).await?;
     let stored = database.slots().await?;
     for ((agent, batches), before) in bed.agents.iter().zip(batches(&bed)?).zip(before) {
@@ -71,12 +74,12 @@ async fn agents_go_on_after_a_restore_and_nobody_is_alerted() -> Result<()> {
     bed.finish().await
 }
 
-/// What each agent was acknowledged.
+/// Returns the acknowledgements logged by each agent.
 fn batches(bed: &Bed) -> Result<Vec<Vec<Acknowledged>>> {
     bed.agents.iter().map(|agent| acknowledged(&agent.log())).collect()
 }
 
-/// The slots of these batches have no gap, and each is stored once.
+/// Checks that every slot in the range covered by `batches` is stored exactly once.
 fn delivered_all(
     batches: &[Acknowledged],
     region: &str,

@@ -1,11 +1,12 @@
-//! Data generated from the OpenAPI document, both valid and invalid, is sent to a real control plane.
+//! Sends valid and invalid requests generated from the OpenAPI document to a real control plane.
 //!
-//! schemathesis makes the data and judges the answers: no 5xx, no undocumented status, no answer that
-//! differs from its schema, no invalid data accepted. `testing/scenarios/python/schemathesis.toml` has its settings.
-//! `make campaign NAME=schema` runs this test for longer, each time with another seed.
+//! Schemathesis generates the requests. It fails on a 5xx or undocumented status, a response that
+//! violates its schema, or accepted invalid data. Its settings are in
+//! `testing/scenarios/python/schemathesis.toml`. `make campaign NAME=schema` runs this test for
+//! longer, with a different seed each time.
 //!
-//! Generated monitors and channels contact nobody: the control plane has the role `api` alone, which sends
-//! no notifications, and no agent runs.
+//! Generated monitors and channels never make network requests, because no agent runs and the
+//! control plane only has the `api` role, which sends no notifications.
 
 use anyhow::{Context, Result, bail};
 use hyperverge_e2e::database::lose_agents;
@@ -18,11 +19,12 @@ use tokio::process::Command;
 
 const DOCUMENT: &str = concat!(env!("CARGO_MANIFEST_DIR"), "/../../docs/openapi.json");
 const PYTHON: &str = concat!(env!("CARGO_MANIFEST_DIR"), "/python");
-/// It has incidents, agents and results, which the API cannot make.
+/// A recorded installation that provides incidents, agents and results, which can't be created
+/// through the API.
 const INSTALLATION: &str = concat!(env!("CARGO_MANIFEST_DIR"), "/released/sqlite.tar.gz");
 const SEED: &str = "1";
 const SECONDS: &str = "60";
-/// For what schemathesis does besides, such as reducing a failure to a short example.
+/// Extra time for Schemathesis's other work, such as shrinking a failing example.
 const GRACE: Duration = Duration::from_secs(120);
 
 #[tokio::test]
@@ -30,11 +32,14 @@ async fn every_answer_to_generated_data_is_documented() -> Result<()> {
     let seed = var("HYPERVERGE_TEST_SEED").unwrap_or_else(|_| SEED.to_owned());
     let seconds = var("HYPERVERGE_TEST_SECONDS").unwrap_or_else(|_| SECONDS.to_owned());
     let longest = Duration::from_secs(seconds.parse().context("HYPERVERGE_TEST_SECONDS")?) + GRACE;
+
     let (mut bed, _) = installation::open(Path::new(INSTALLATION)).await?;
     bed.control_plane.set_roles(Some(API_ONLY));
-    // The hooks send wrong passwords as another client, so that the test can always sign in again.
+    // Let the hooks send wrong passwords from a different client address, so that the test can
+    // always sign in again.
     bed.control_plane.set_variable("HYPERVERGE_SERVER__TRUSTED_PROXIES", "127.0.0.1");
-    // Otherwise a request for a check waits for the stored agents, which do not run.
+    // Mark the stored agents as offline. They aren't running, so requests for checks would wait for
+    // them.
     lose_agents(&bed.control_plane.database()).await?;
     bed.control_plane.start().await?;
 
@@ -44,6 +49,7 @@ async fn every_answer_to_generated_data_is_documented() -> Result<()> {
     command.envs([("HYPERVERGE_TEST_EMAIL", OWNER.0), ("HYPERVERGE_TEST_PASSWORD", OWNER.1)]);
     command.args(["--config-file", &format!("{PYTHON}/schemathesis.toml"), "run", DOCUMENT]);
     command.args(["--url", &bed.control_plane.url(), "--seed", &seed, "--max-time", &seconds]);
+
     let ran = tokio::time::timeout(longest, command.output()).await;
     let ran = ran.context("schemathesis does not end")??;
     say(&String::from_utf8_lossy(&ran.stdout));

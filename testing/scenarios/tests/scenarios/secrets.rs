@@ -1,5 +1,5 @@
-//! What people give to monitors and channels as secrets, and what targets answer, is in nothing that the control plane
-//! stores, logs, answers or sends.
+//! Tests that secrets in monitors, channels and target responses never appear in the control
+//! plane's files, logs, responses or notifications.
 
 use crate::leaks::{search_answers, search_files, search_notifications, until_notified};
 use crate::planted::{PLANTED, Targets, secret};
@@ -9,7 +9,7 @@ use anyhow::{Context, Result, ensure};
 use hyperverge_e2e::{Bed, Setup};
 use serde_json::{Value, json};
 
-/// Characters of the secrets.
+/// Lengths of the test secrets, in characters.
 const LENGTHS: [usize; 3] = [8, 80, 4_000];
 
 #[tokio::test(flavor = "multi_thread")]
@@ -35,7 +35,7 @@ async fn planted_secrets_are_found_nowhere() -> Result<()> {
     bed.finish().await
 }
 
-/// Makes a job, and gives it a new key. Returns both keys.
+/// Creates a heartbeat monitor and rotates its ping key. Returns the old and new keys.
 async fn job_keys(bed: &Bed) -> Result<[String; 2]> {
     let job = json!({ "kind": "heartbeat", "target": "a job" });
     let id = bed.make_monitor("job", "1h", job).await?;

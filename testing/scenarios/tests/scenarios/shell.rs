@@ -1,19 +1,19 @@
-//! A person or a pipeline that types `hyperverge …`.
+//! Runs the `hyperverge` CLI in tests.
 
 use anyhow::{Result, ensure};
 use serde_json::Value;
 use std::path::PathBuf;
 use tokio::process::Command;
 
-/// `hyperverge` with a configuration folder of its own.
+/// Runs `hyperverge` with an isolated configuration directory.
 pub(crate) struct Shell {
     program: PathBuf,
     config: PathBuf,
-    /// More of the environment.
+    /// Additional environment variables.
     pub(crate) environment: Vec<(&'static str, String)>,
 }
 
-/// What a command left behind.
+/// The exit code and output of a command.
 #[derive(Debug)]
 pub(crate) struct Ran {
     pub(crate) code: Option<i32>,
@@ -39,7 +39,7 @@ impl Shell {
         Ok(Ran { code: output.status.code(), out: text(output.stdout), err: text(output.stderr) })
     }
 
-    /// Runs a command that must succeed.
+    /// Runs a command that must succeed, and returns its standard output.
     pub(crate) async fn tell(&self, words: &[&str]) -> Result<String> {
         let ran = self.run(words).await?;
         ensure!(ran.code == Some(0), "{words:?}: {ran:?}");
@@ -51,7 +51,7 @@ impl Shell {
         Ok(serde_json::from_str(&self.tell(&words).await?)?)
     }
 
-    /// Runs a command that must fail with `code` and say `words`.
+    /// Runs a command that must exit with `code` and print each of `messages` to standard error.
     pub(crate) async fn fails(&self, typed: &[&str], code: i32, words: &[&str]) -> Result<()> {
         let ran = self.run(typed).await?;
         ensure!(ran.code == Some(code), "{typed:?}: {ran:?}");

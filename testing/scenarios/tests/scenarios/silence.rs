@@ -1,5 +1,5 @@
-//! Our own silence is nobody's outage: a region without agents is `unknown`, and
-//! a control plane that was away finds nobody lost when it is back.
+//! Tests that missing data is never treated as an outage. A region without agents is `unknown`, and
+//! a control plane outage doesn't mark agents as offline.
 
 use anyhow::{Result, ensure};
 use hyperverge_cli::client::{MonitorRegions, RegionState};
@@ -12,11 +12,13 @@ const KILLED: &str = "eu-north";
 const STOPPED: &str = "sa-east";
 const ALL: usize = 5;
 const WITHIN: Duration = Duration::from_secs(60);
-/// Three heartbeats of 10 s and the shortened grace, with room.
+/// Covers three 10-second heartbeats and the shortened grace period, with a margin.
 const LOST_WITHIN: Duration = Duration::from_secs(120);
-/// Longer than the 30 s after which an agent that is silent is lost.
+/// Length of the control plane outage. This exceeds the 30 seconds after which an agent counts as
+/// offline.
 const AWAY: Duration = Duration::from_secs(35);
-/// Longer than being lost (30 s) and the shorter grace (5 s) together.
+/// How long to watch for incidents. This exceeds the 30-second offline threshold plus the 5-second
+/// grace period.
 const PATIENCE: Duration = Duration::from_secs(40);
 
 #[tokio::test(flavor = "multi_thread")]
@@ -29,7 +31,8 @@ async fn a_silent_region_is_unknown_and_pages_nobody_about_monitors() -> Result<
     let monitor = bed.make_monitor("checkout", "1s", spec).await?;
     bed.until_up(&monitor, ALL, WITHIN).await?;
 
-    // One agent dies, another says that it leaves: neither says anything about the target.
+    // One agent crashes and another shuts down cleanly. Neither event implies anything about the
+    // target.
     bed.agent(KILLED)?.kill().await?;
     ensure!(bed.agent(STOPPED)?.terminate().await?, "the agent had to be killed");
     let silent = |item: &RegionState| [KILLED, STOPPED].contains(&item.region.as_str());
@@ -40,7 +43,7 @@ async fn a_silent_region_is_unknown_and_pages_nobody_about_monitors() -> Result<
     let what = "the silent regions are unknown, the others and the verdict up";
     bed.until_regions(&monitor, what, LOST_WITHIN, as_it_should).await?;
 
-    // It stays so while the agents are lost and long after.
+    // The states must not change, even well after the agents are marked offline.
     bed.until_reported_for(&monitor, &REGIONS, PATIENCE, LOST_WITHIN).await?;
     let seen = bed.client.monitor_regions(&monitor).await?;
     ensure!(as_it_should(&seen) && seen.scope.is_none(), "{seen:?}");
@@ -68,7 +71,7 @@ async fn a_control_plane_that_was_away_finds_nobody_lost() -> Result<()> {
     bed.until_up(&monitor, REGIONS.len(), WITHIN).await?;
 
     bed.control_plane.kill().await?;
-    // Not a wait for something: the absence itself, longer than an agent may be silent.
+    // Keep the control plane down for longer than the agents' offline threshold.
     tokio::time::sleep(AWAY).await;
     bed.control_plane.start().await?;
     bed.until_reported_for(&monitor, &REGIONS, PATIENCE, LOST_WITHIN).await?;

@@ -1,6 +1,6 @@
-//! What customers see while the database is stopped.
+//! Tests that status pages stay available while the database is down.
 //!
-//! `make campaign NAME=status-pages` keeps it stopped for an hour.
+//! `make campaign NAME=status-pages` extends the outage to an hour.
 
 use anyhow::{Context, Result, ensure};
 use hyperverge_cli::wait::{Seen, until};
@@ -13,7 +13,7 @@ use std::time::Duration;
 
 const REGION: &str = "eu-west";
 const WITHIN: Duration = Duration::from_secs(60);
-/// Longer than pages are kept before they are made anew.
+/// Default length of the database outage. This exceeds the time for which pages are cached.
 const STOPPED_SECONDS: &str = "20";
 const EVERY: Duration = Duration::from_millis(200);
 
@@ -27,6 +27,7 @@ async fn a_status_page_is_there_while_the_database_is_stopped() -> Result<()> {
     let bed = Bed::raise(Setup { regions: vec![REGION], database, ..Setup::default() }).await?;
     let monitor = bed.make_monitor("shop", "1s", json!({ "notify": [] })).await?;
     bed.until_up(&monitor, 1, WITHIN).await?;
+
     let part = json!({ "name": "Shop", "monitors": ["shop"] });
     let page = json!({ "name": "acme", "title": "Acme", "published": true,
         "groups": [{ "name": "All", "parts": [part] }] });
@@ -53,6 +54,7 @@ async fn a_status_page_is_there_while_the_database_is_stopped() -> Result<()> {
         seen += 1;
     }
     say(&format!("{seen} visitors saw the page within {seconds} s"));
+
     servers.restart_primary().await?;
     until("the page has new data", WITHIN, async || {
         let data = data_of(&reqwest::get(&url).await?.text().await?)?;
@@ -66,7 +68,7 @@ async fn a_status_page_is_there_while_the_database_is_stopped() -> Result<()> {
     bed.finish_after_faults().await
 }
 
-/// The time of the data that a page shows.
+/// Extracts the "As of" timestamp from a status page.
 fn data_of(page: &str) -> Result<Timestamp> {
     let after = page.split("As of <time datetime=\"").nth(1).context("no time")?;
     Ok(after.split('"').next().unwrap_or_default().parse()?)

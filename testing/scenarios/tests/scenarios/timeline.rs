@@ -1,14 +1,16 @@
-//! Drawn outages and edits are played against real processes, while the control plane is stopped for a time.
+//! Runs randomly generated outages and edits against real processes, including a control plane
+//! outage.
 //!
-//! `testing/harness/` does the work, in Python, so that its truth shares no code with the product.
-//! `make campaign NAME=timeline` plays 1,000 outages with all events.
+//! The harness in `testing/harness/` is written in Python, so that its expected results share no
+//! code with HyperVerge. `make campaign NAME=timeline` runs 1,000 outages with all event types.
 
 use anyhow::{Result, ensure};
 use hyperverge_e2e::variable;
 use std::process::Command;
 
 const TESTING: &str = concat!(env!("CARGO_MANIFEST_DIR"), "/..");
-/// It draws each kind of outage, and outages that begin, end and lie wholly in the absence.
+/// A seed that generates every kind of outage, including outages that start, end or lie entirely
+/// within the control plane's downtime.
 const SEED: &str = "86";
 
 pub(crate) fn run_module(arguments: &[&str]) -> Result<()> {

@@ -1,8 +1,8 @@
-//! Two control planes on one PostgreSQL, each with agents of its own, while many
-//! monitors of one cause fail at once, again and again: every outage is one incident
-//! for each monitor, one group and one page, and one notice of its end.
+//! Runs two control planes on one PostgreSQL database, each with its own agents, while many related
+//! monitors fail repeatedly. Each outage must produce one incident per monitor, one group, one
+//! alert and one recovery notification.
 //!
-//! `HYPERVERGE_TEST_RUNS` says how often; `make campaign NAME=twins` asks for 200.
+//! `HYPERVERGE_TEST_RUNS` sets the number of outages. `make campaign NAME=twins` uses 200.
 
 use anyhow::{Context, Result, ensure};
 use hyperverge_cli::client::Page;
@@ -19,10 +19,10 @@ const MONITORS: usize = 24;
 const RUNS: usize = 3;
 const WITHIN: Duration = Duration::from_secs(60);
 const MAILS_AT_ONCE: usize = 5;
-/// How many of the newest are looked at: more than one outage makes.
+/// Number of recent incidents or groups to fetch. This is more than one outage creates.
 const LISTED: usize = 100;
 
-/// What of an incident says to which outage it belongs.
+/// The incident fields needed to match an incident to an outage.
 #[derive(Debug, Clone, Deserialize)]
 struct Incident {
     id: String,
@@ -52,7 +52,7 @@ struct Group {
     member_count: usize,
 }
 
-/// What had come into being when an outage began.
+/// The incidents, groups and notifications that existed before an outage.
 #[derive(Debug, Default)]
 struct Before {
     incidents: BTreeSet<String>,
@@ -70,15 +70,17 @@ async fn outage_seen_by_two_control_planes_notifies_once() -> Result<()> {
     let setup = Setup {
         regions: REGIONS.to_vec(),
         layout: Layout::Twins,
-        // A region whose results come after this wait would widen the outage.
+        // Wait long enough for all regions, because a late region would escalate the outage's
+        // scope.
         control_plane_env: vec![("HYPERVERGE_CORRELATOR__GROUP_WAIT", "4s")],
         ..Setup::default()
     };
     let bed = Bed::raise(setup).await?;
     bed.make_channels().await?;
+
     let mut monitors = Vec::new();
     for number in 0..MONITORS {
-        // Without this, the third outage would be held as a flapping target.
+        // Disable flap detection, which would otherwise suppress the third outage.
         let policy = json!({ "flap": { "changes": 0, "within": "30m", "settle": "10m" } });
         let more = json!({ "regions": REGIONS, "policy": policy });
         monitors.push(bed.make_monitor(&format!("shop-{number:02}"), "2s", more).await?);
@@ -86,6 +88,7 @@ async fn outage_seen_by_two_control_planes_notifies_once() -> Result<()> {
     for monitor in &monitors {
         bed.until_up(monitor, REGIONS.len(), WITHIN).await?;
     }
+
     let mut before = Before::default();
     for run in 1..=runs {
         before = outage(&bed, &monitors, &before).await.with_context(|| format!("run {run}"))?;
@@ -99,16 +102,19 @@ async fn outage(bed: &Bed, monitors: &[String], before: &Before) -> Result<Befor
     bed.target.set(Switch::BrokenForAll);
     until_each(bed, monitors, before, "down", |incident| incident.verdict == "down").await?;
     until_told(bed, before, &["opened"]).await?;
+
     bed.target.set(Switch::Good);
     let found =
         until_each(bed, monitors, before, "over", |incident| incident.state == "resolved").await?;
     let lead = until_told(bed, before, &["opened", "resolved"]).await?;
+
     let group = the_group(bed, before).await?;
     ensure!(group.lead == lead && group.paged, "told about {lead}, of {group:?}");
     for incident in &found {
         let of = incident.group.as_ref().map(|group| group.id.as_str());
         ensure!(of == Some(group.id.as_str()), "{incident:?} is not of {group:?}");
     }
+
     let mut after = Before {
         incidents: found.into_iter().map(|incident| incident.id).collect(),
         groups: BTreeSet::from([group.id]),
@@ -120,8 +126,8 @@ async fn outage(bed: &Bed, monitors: &[String], before: &Before) -> Result<Befor
     Ok(after)
 }
 
-/// Waits until each monitor has an incident of this outage that is as wanted. A
-/// second one is an error at once.
+/// Waits until each monitor has a new incident that satisfies `predicate`. Fails immediately if a
+/// monitor has two.
 async fn until_each(
     bed: &Bed,
     monitors: &[String],
@@ -141,6 +147,7 @@ async fn until_each(
                 anyhow::bail!("one outage, two incidents: {other:?}, {incident:?}");
             }
         }
+
         let so_far = of.values().filter(|incident| wanted(incident)).count();
         let all = so_far == monitors.len() && monitors.iter().all(|id| of.contains_key(id));
         Ok(if all {
@@ -152,14 +159,16 @@ async fn until_each(
     .await
 }
 
-/// Waits until each channel was told `kinds` since, and of one incident; answers which.
+/// Waits until each channel has received `kinds` since `before`, all for the same incident. Returns
+/// that incident's ID.
 async fn until_told(bed: &Bed, before: &Before, kinds: &[&str]) -> Result<String> {
     until(&format!("each channel was told {kinds:?}"), WITHIN, async || {
         let webhooks = bed.receiver()?.webhooks()?.split_off(before.webhooks);
         let emails = bed.receiver()?.emails()?.split_off(before.emails);
         let hooks: Vec<&str> = webhooks.iter().map(|webhook| webhook.kind()).collect();
         let mut mails: Vec<&str> = emails.iter().map(|email| email.kind()).collect();
-        // After five mails within five minutes people get summaries.
+        // After five emails in five minutes, users get summaries instead, so only check the
+        // webhooks.
         if before.emails + kinds.len() > MAILS_AT_ONCE {
             mails.clone_from(&hooks);
         }
@@ -167,18 +176,19 @@ async fn until_told(bed: &Bed, before: &Before, kinds: &[&str]) -> Result<String
             let fits = told.iter().zip(kinds).all(|(told, kind)| told == kind);
             ensure!(fits && told.len() <= kinds.len(), "wanted {kinds:?}, but was told {told:?}");
         }
+
         let leads: BTreeSet<&str> = webhooks.iter().map(|webhook| webhook.incident()).collect();
         ensure!(leads.len() <= 1, "one outage was told through {leads:?}");
         let all = hooks.len() == kinds.len() && mails.len() == kinds.len();
-        Ok(match leads.first().filter(|_| all) {
-            Some(lead) => Seen::Yes((*lead).to_owned()),
-            None => Seen::NotYet(format!("{hooks:?}, {mails:?}")),
+        Ok(match leads.first() {
+            Some(lead) if all => Seen::Yes((*lead).to_owned()),
+            _ => Seen::NotYet(format!("{hooks:?}, {mails:?}")),
         })
     })
     .await
 }
 
-/// The one group of this outage, closed, with every monitor in it.
+/// Waits until the outage's only group is resolved and contains every monitor.
 async fn the_group(bed: &Bed, before: &Before) -> Result<Group> {
     let path = format!("groups?limit={LISTED}");
     let ask = async || bed.client.get::<Page<Group>>(&path).await;
@@ -195,7 +205,8 @@ async fn the_group(bed: &Bed, before: &Before) -> Result<Group> {
     .await
 }
 
-/// Whether each control plane took results: else nobody raced.
+/// Checks that both control planes ingested results, since the test would otherwise exercise no
+/// races.
 async fn both_worked(bed: &Bed) -> Result<()> {
     for plane in bed.gateways.iter().chain([&bed.control_plane]) {
         let text = reqwest::get(format!("{}/metrics", plane.url())).await?.text().await?;

@@ -1,9 +1,9 @@
-//! ARCHITECTURE.md is short, and every path it names exists.
+//! Checks that `ARCHITECTURE.md` is short and that every path it mentions exists.
 //!
-//! A path is whatever stands in backticks and has a slash inside or a file's
-//! ending; `{a,b}` is expanded. A name of one part (`limits.rs`, `core/`) may stand
-//! for several and has to exist somewhere. What starts with a slash is a URL's path
-//! or a place on the installed machine, and what holds a blank or `<` is not a path.
+//! A code span counts as a path if it contains a slash or has a known file extension, and `{a,b}`
+//! is expanded. A single component, such as `limits.rs` or `core/`, may exist anywhere in the tree.
+//! Spans that start with a slash are URL paths or installed locations and are ignored, as are spans
+//! that contain a space or `<`.
 
 use super::tree::extension_of;
 use super::{Finding, Tree};
@@ -22,6 +22,7 @@ pub(super) fn check(tree: &Tree) -> Vec<Finding> {
             format!("{lines} lines; {MOST_LINES} is the most, move detail to docs/"),
         ));
     }
+
     for (line, number) in text.lines().zip(1..) {
         let missing = named_paths(line).into_iter().filter(|path| !is_there(tree, path));
         findings.extend(
@@ -49,7 +50,7 @@ fn looks_like_a_path(word: &str) -> bool {
     plain && (has_place || FILE_ENDINGS.contains(&extension_of(word)))
 }
 
-/// `a/{b,c}` names `a/b` and `a/c`.
+/// Expands braces, so that `a/{b,c}` becomes `a/b` and `a/c`.
 fn expand(word: &str) -> Vec<String> {
     let parts = word
         .split_once('{')

@@ -1,4 +1,5 @@
-//! A source file has at most 800 lines: past that it holds more than one thing.
+//! Limits source files to 800 lines, because longer files usually have more than one
+//! responsibility.
 
 use super::tree::extension_of;
 use super::{Finding, Tree};

@@ -1,6 +1,6 @@
-//! No file or module is called after nothing: `utils`, `helper`, `manager`, `common`.
+//! Rejects vague file and module names, such as `utils`, `helper`, `manager` and `common`.
 //!
-//! Such a name says where things were put, not what they are, and so everything fits.
+//! These names don't describe their contents, so they attract unrelated code.
 
 use super::{Finding, Tree};
 

@@ -1,7 +1,6 @@
-//! No test is switched off: one that may be skipped is a promise nobody keeps.
+//! Rejects `#[ignore]` on tests, because a skipped test guarantees nothing.
 //!
-//! What takes too long for `make test` is a campaign (`make campaign`), not an
-//! ignored test.
+//! Tests that are too slow for `make test` belong in a campaign (`make campaign`).
 
 use super::{Finding, Tree};
 

@@ -1,14 +1,15 @@
-//! Within a crate of the control plane, top modules import only from lower layers.
+//! Checks that the top-level modules of control plane crates only import from lower layers.
 //!
-//! So they form no circle, and each can be read without those above it. Cargo keeps the order
-//! between the crates. A new top module needs a place in the lists below. If a module needs
-//! something from above, move that thing down.
+//! This prevents cycles, and lets each module be read without those above it. Cargo enforces the
+//! order between crates. New top-level modules must be added to the lists below. If a module needs
+//! an item from a higher layer, move that item down.
 
 use super::root_paths::root_paths;
 use super::{Finding, Tree};
 use std::collections::BTreeMap;
 
-/// The lowest layer comes first. Modules of one layer do not import each other.
+/// Module names grouped into layers, lowest first. Modules in the same layer must not import each
+/// other.
 type Layers = &'static [&'static [&'static str]];
 
 const SERVICES: Layers = &[
@@ -59,13 +60,13 @@ pub(super) fn check(tree: &Tree) -> Vec<Finding> {
     .collect()
 }
 
-/// A file of a library.
+/// A source file in a library crate.
 struct Source<'a> {
     path: &'a str,
     text: &'a str,
-    /// The top module that it belongs to.
+    /// The top-level module that contains the file.
     top: &'a str,
-    /// How many levels its module is below the root.
+    /// Depth of the file's module below the crate root.
     depth: usize,
 }
 
@@ -74,6 +75,7 @@ fn check_crate(tree: &Tree, folder: &str, layers: Layers) -> Vec<Finding> {
     let macros = exported_macros(&sources);
     let mut findings: Vec<Finding> =
         sources.iter().flat_map(|source| check_file(source, layers, &macros)).collect();
+
     let is_gone = |name: &&&str| sources.iter().all(|source| source.top != **name);
     let gone = layers.iter().copied().flatten().filter(is_gone);
     findings
@@ -81,7 +83,8 @@ fn check_crate(tree: &Tree, folder: &str, layers: Layers) -> Vec<Finding> {
     findings
 }
 
-/// The files of the library. `main.rs` and its modules are another crate, above all layers.
+/// Returns the library's source files. `main.rs` and its modules are excluded, because they form a
+/// separate crate above all layers.
 fn sources<'a>(tree: &'a Tree, folder: &'a str) -> Vec<Source<'a>> {
     let main = tree.text(&format!("{folder}/main.rs")).unwrap_or_default();
     let of_program = |top: &str| main.lines().any(|line| line == format!("mod {top};"));
@@ -95,7 +98,8 @@ fn sources<'a>(tree: &'a Tree, folder: &'a str) -> Vec<Source<'a>> {
         .collect()
 }
 
-/// The top module of each exported macro. Rust puts the names of such macros at the root.
+/// Maps each exported macro to the top-level module that defines it, because such macros are
+/// imported from the crate root.
 fn exported_macros<'a>(sources: &[Source<'a>]) -> BTreeMap<&'a str, &'a str> {
     let mut macros = BTreeMap::new();
     for source in sources {
@@ -116,6 +120,7 @@ fn check_file(source: &Source<'_>, layers: Layers, macros: &BTreeMap<&str, &str>
         Ok(imports) => imports,
         Err(error) => return vec![Finding::of(path, format!("not Rust: {error}"))],
     };
+
     let refused = imports.iter().filter_map(|import| {
         let name = macros.get(import.name.as_str()).copied().unwrap_or(&import.name);
         let message = match layer_of(name) {
@@ -132,7 +137,7 @@ fn check_file(source: &Source<'_>, layers: Layers, macros: &BTreeMap<&str, &str>
 mod tests {
     use super::*;
 
-    /// The findings in a crate of four empty modules, after `files` are written into it.
+    /// Checks a crate with four empty modules plus `files`, and returns the findings.
     fn findings(files: &[(&str, &str)]) -> Vec<String> {
         let empty = ["src/clock.rs", "src/store/mod.rs", "src/api/mod.rs", "src/tasks.rs"];
         let tree = Tree::of(&[&empty.map(|path| (path, "")), files].concat());

@@ -1,4 +1,4 @@
-//! Links between the pages of the tree lead to a file, and to a heading if they name one.
+//! Checks that relative Markdown links point to existing files and headings.
 
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -32,7 +32,7 @@ fn parse(text: &str) -> Parser<'_> {
     Parser::new_ext(text, Options::ENABLE_TABLES)
 }
 
-/// The line and the target of each link and picture that stays in the tree.
+/// Returns the line number and destination of each relative link and image.
 fn targets(text: &str) -> impl Iterator<Item = (usize, String)> {
     parse(text).into_offset_iter().filter_map(|(event, place)| match event {
         Event::Start(
@@ -47,7 +47,8 @@ fn targets(text: &str) -> impl Iterator<Item = (usize, String)> {
     })
 }
 
-/// The anchors that GitHub gives to the headings. A repeated one gets `-1`, `-2` and so on.
+/// Returns the anchors that GitHub generates for the headings. Duplicates get the suffixes `-1`,
+/// `-2` and so on.
 fn anchors(text: &str) -> BTreeSet<String> {
     let mut anchors = BTreeSet::new();
     let mut heading = String::new();
@@ -75,7 +76,8 @@ fn anchor(heading: &str) -> String {
     heading.to_lowercase().replace(' ', "-").chars().filter(is_kept).collect()
 }
 
-/// A target as seen from the page's folder, from the root.
+/// Resolves `target` against the directory of `page`, and returns a path relative to the repository
+/// root.
 fn resolve(page: &str, target: &str) -> String {
     let mut parts: Vec<&str> = page.split('/').collect();
     parts.pop();

@@ -1,8 +1,10 @@
-//! The reference lists the metrics that exist, and alerts and dashboards read only those.
+//! Checks that the metrics reference matches the exported metrics, and that alerts and dashboards
+//! only use documented metrics.
 //!
-//! The catalogue is the first column of its table, and the subjects of its lists. A test of
-//! `control-plane/services` holds the table. A histogram is catalogued by its own name and read
-//! as `_bucket`, `_sum` or `_count`. What a rule file records may be read by the others.
+//! The documented names come from the first column of the reference's table and from its list
+//! items. A test in `control-plane/services` verifies the table. Histograms are documented by their
+//! base name, and queried with `_bucket`, `_sum` or `_count`. Series produced by recording rules
+//! may also be used.
 
 use std::collections::BTreeSet;
 
@@ -11,7 +13,7 @@ use super::reference::{section, subjects};
 use super::{Finding, Tree};
 
 const CATALOGUE: &str = "docs/reference/metrics.md";
-/// Each section with a list, and the code that exports its metrics.
+/// Maps each list section of the reference to the source files that export its metrics.
 const EXPORTERS: [(&str, &[&str]); 2] = [
     ("Agent", &["agent/src/metrics.rs", "agent/src/metrics/"]),
     (
@@ -19,10 +21,11 @@ const EXPORTERS: [(&str, &[&str]); 2] = [
         &["control-plane/core/src/probe_metrics/", "control-plane/api/src/v1/probe_metrics/"],
     ),
 ];
-/// In that code, a string that starts with one of these names a metric.
+/// String literals in exporter code that start with one of these prefixes are treated as metric
+/// names.
 const PREFIXES: [&str; 4] = ["agent_", "hyperverge_", "monitor_", "probe_"];
 const READERS: [&str; 2] = ["deploy/prometheus", "deploy/grafana"];
-/// Made by Prometheus itself about every target.
+/// Metrics that Prometheus generates itself.
 const BUILT_IN: [&str; 3] = ["up", "scrape_duration_seconds", "ALERTS"];
 const HISTOGRAM_SUFFIXES: [&str; 3] = ["_bucket", "_sum", "_count"];
 
@@ -56,6 +59,7 @@ fn check_readers(tree: &Tree) -> Vec<Finding> {
             .iter()
             .flat_map(|(_, text)| text.lines().filter_map(|line| value_of(line, "record:"))),
     );
+
     readers
         .iter()
         .flat_map(|(path, text)| {
@@ -86,8 +90,8 @@ fn catalogued(page: &str) -> BTreeSet<&str> {
         .collect()
 }
 
-/// The expressions of a rule file (`expr: …`, also over several lines) or of a
-/// dashboard (`"expr": "…"`), with the line where each starts.
+/// Extracts the PromQL expressions and their line numbers from a rule file (`expr: …`, possibly
+/// multi-line) or a dashboard (`"expr": "…"`).
 fn expressions(text: &str) -> Vec<(usize, String)> {
     let lines: Vec<&str> = text.lines().collect();
     let mut found = Vec::new();

@@ -1,8 +1,9 @@
-//! Both back ends have the same migrations by number and name, and those that
-//! have been released never change.
+//! Checks that both database backends have migrations with the same numbers and names, and that
+//! released migrations never change.
 //!
-//! `migrations/checksums.txt` lists the released ones, a line each: SHA-256 in hex,
-//! two blanks, `sqlite/0001_initial.sql`. A release adds its lines; nobody edits one.
+//! `migrations/checksums.txt` has one line per released migration: a hex SHA-256, two spaces and a
+//! path such as `sqlite/0001_initial.sql`. Each release appends lines, and existing lines are never
+//! edited.
 
 use std::collections::BTreeSet;
 
@@ -13,7 +14,7 @@ use super::{Finding, Tree};
 
 const BACK_ENDS: [&str; 2] = ["migrations/sqlite", "migrations/postgres"];
 const CHECKSUMS: &str = "migrations/checksums.txt";
-/// Upgrades roll from the version with so many migrations on.
+/// Number of migrations in the first version that supports rolling upgrades.
 const ROLLS_FROM: usize = 33;
 
 pub(super) fn check(tree: &Tree) -> Vec<Finding> {
@@ -24,7 +25,8 @@ pub(super) fn check(tree: &Tree) -> Vec<Finding> {
     findings
 }
 
-/// Older replicas go on while a newer one migrates, so a migration may only add to the schema.
+/// Checks that new migrations only add to the schema, because old replicas keep running during a
+/// rolling upgrade.
 fn check_rolling(tree: &Tree) -> Vec<Finding> {
     let [_, folder] = BACK_ENDS;
     let later =
@@ -66,7 +68,8 @@ fn check_pairs(tree: &Tree) -> Vec<Finding> {
     lonely(&left, &right, one).chain(lonely(&right, &left, other)).collect()
 }
 
-/// Numbers run from 0001 without a gap, so that two branches cannot both add one unnoticed.
+/// Checks that migrations are numbered consecutively from 0001, which catches two branches adding
+/// the same number.
 fn check_numbers(tree: &Tree, folder: &str) -> Vec<Finding> {
     names(tree, folder)
         .iter()

@@ -1,9 +1,9 @@
-//! The rules of the tree that no compiler checks.
+//! Checks repository conventions that the compiler can't enforce.
 //!
-//! A rule is a pure function from the [`Tree`] to its [`Finding`]s, so that its
-//! test is a tree of two lines. To add one: a file here with
-//! `pub(super) fn check(tree: &Tree) -> Vec<Finding>` and a test that shows it
-//! failing, then a line in [`RULES`].
+//! Each rule is a pure function from a [`Tree`] to its [`Finding`]s, so it can be tested with a
+//! tiny in-memory tree. To add a rule, create a module with
+//! `pub(super) fn check(tree: &Tree) -> Vec<Finding>` and a test in which the rule fails, and
+//! register it in [`RULES`].
 
 mod architecture;
 mod fields;
@@ -28,13 +28,13 @@ use std::fmt;
 
 pub(crate) use tree::Tree;
 
-/// The crates whose decisions take time and randomness as parameters.
+/// The crates that must take the time and randomness as parameters.
 const PURE_CRATES: [&str; 4] =
     ["protocol", "control-plane/api-types", "control-plane/core", "agent/core"];
 
 type Check = fn(&Tree) -> Vec<Finding>;
 
-/// Every rule, by the name that its findings carry.
+/// All rules, with the names shown in their findings.
 pub(crate) const RULES: [(&str, Check); 14] = [
     ("file-length", file_length::check),
     ("file-names", file_names::check),
@@ -52,7 +52,7 @@ pub(crate) const RULES: [(&str, Check); 14] = [
     ("fields", fields::check),
 ];
 
-/// One broken rule at one place.
+/// A rule violation at a specific location.
 #[derive(Debug, Clone, PartialEq, Eq, PartialOrd, Ord)]
 pub(crate) struct Finding {
     path: String,
@@ -62,12 +62,12 @@ pub(crate) struct Finding {
 }
 
 impl Finding {
-    /// A finding about a line, counted from one; the rule's name is filled in by [`check`].
+    /// Creates a finding for a one-based line number. [`check`] fills in the rule's name.
     fn at(path: &str, line: usize, message: impl Into<String>) -> Self {
         Self { path: path.to_owned(), line, message: message.into(), rule: "" }
     }
 
-    /// A finding about a whole file or folder.
+    /// Creates a finding for a whole file or directory.
     fn of(path: &str, message: impl Into<String>) -> Self {
         Self::at(path, 0, message)
     }
@@ -82,7 +82,7 @@ impl fmt::Display for Finding {
     }
 }
 
-/// All findings of all rules, in order of path and line.
+/// Runs all rules and returns their findings, sorted by path and line.
 pub(crate) fn check(tree: &Tree) -> Vec<Finding> {
     let mut findings: Vec<Finding> = RULES
         .iter()

@@ -1,6 +1,7 @@
-//! Every Rust file under a `src/` opens with a `//!` head that says what it is for.
+//! Checks that every Rust file in a `src/` directory starts with a `//!` comment describing its
+//! purpose.
 //!
-//! A `tests.rs` is excused: it is for the tests of the module beside it.
+//! `tests.rs` files are exempt, because they always test their parent module.
 
 use super::tree::file_name;
 use super::{Finding, Tree};

@@ -1,8 +1,8 @@
-//! Which metrics an expression in PromQL reads.
+//! Extracts the metric names from a PromQL expression.
 //!
-//! Not a parser: a tokenizer that knows where a word cannot be a metric, which is
-//! inside `{}`, `[]` and quotes, before a `(`, and in the lists after `by`, `on` and
-//! their like. Enough for the rules and dashboards of this tree.
+//! This is a simple tokeniser that is sufficient for this repository's rules and dashboards. It
+//! skips words that can't be metrics: those inside `{}`, `[]` or quotes, those before a `(`, and
+//! the label lists after keywords such as `by` and `on`.
 
 const KEYWORDS: [&str; 14] = [
     "and",
@@ -21,10 +21,10 @@ const KEYWORDS: [&str; 14] = [
     "start",
 ];
 const MORE_KEYWORDS: [&str; 2] = ["unless", "without"];
-/// After these a list of labels stands in parentheses.
+/// Keywords that are followed by a parenthesised list of labels.
 const BEFORE_LABELS: [&str; 6] = ["by", "without", "on", "ignoring", "group_left", "group_right"];
 
-/// Names in order of appearance, repeated where the expression repeats them.
+/// Returns the metric names in `expression` in order of appearance, including duplicates.
 pub(super) fn metrics_in(expression: &str) -> Vec<&str> {
     let mut metrics = Vec::new();
     let mut rest = expression;
@@ -38,7 +38,9 @@ pub(super) fn metrics_in(expression: &str) -> Vec<&str> {
             let keyword =
                 KEYWORDS.contains(&lower.as_str()) || MORE_KEYWORDS.contains(&lower.as_str());
             labels_follow = BEFORE_LABELS.contains(&lower.as_str());
-            // `sum (x)` and `sum by (y) (x)`: what comes before a parenthesis or a `by` is a function.
+
+            // A word followed by `(`, `by` or `without` is a function, as in `sum (x)` and
+            // `sum by (y) (x)`.
             let next = tail.trim_start();
             let function =
                 next.starts_with('(') || next.starts_with("by") || next.starts_with("without");
@@ -47,12 +49,13 @@ pub(super) fn metrics_in(expression: &str) -> Vec<&str> {
             }
             continue;
         }
+
         rest = match first {
             '{' => after(rest, '}'),
             '[' => after(rest, ']'),
             '(' if labels_follow => after(rest, ')'),
             '"' | '\'' => after(&rest[1..], first),
-            // A number takes its unit along: `5m`, `1e3`, `0x1f`.
+            // Skip a number together with any letters in it, as in `5m`, `1e3` and `0x1f`.
             '0'..='9' | '.' => {
                 &rest[rest.find(|c: char| !is_name(c) && c != '.').unwrap_or(rest.len())..]
             }

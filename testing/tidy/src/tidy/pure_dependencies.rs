@@ -1,12 +1,12 @@
-//! The manifests of the pure crates name nothing that does I/O or reads a clock.
+//! Checks that the pure crates have no dependencies that perform I/O or read a clock.
 //!
-//! Their Cargo.toml is the proof that a decision is a function of its inputs: what
-//! is not a dependency cannot be called. `[dev-dependencies]` are held to it too,
-//! because a test that needs a runtime tests a shell.
+//! Code can only call its dependencies, so the manifest shows that decisions depend only on their
+//! inputs. The rule also covers `[dev-dependencies]`, because a test that needs a runtime belongs
+//! with the I/O code.
 
 use super::{Finding, PURE_CRATES, Tree};
 
-/// A dependency is refused by its name and by its name as a prefix (`tokio-util`).
+/// Forbidden crate names. Each also matches as a prefix, so `tokio` covers `tokio-util`.
 const FORBIDDEN: [&str; 23] = [
     "async-std",
     "axum",
@@ -44,6 +44,7 @@ fn check_crate(tree: &Tree, folder: &str) -> Vec<Finding> {
         Ok(manifest) => manifest,
         Err(error) => return vec![Finding::of(&path, format!("not a manifest: {error}"))],
     };
+
     let targets = manifest.get("target").and_then(toml::Value::as_table);
     let per_target =
         targets.into_iter().flat_map(|of| of.values()).filter_map(toml::Value::as_table);
@@ -54,7 +55,7 @@ fn check_crate(tree: &Tree, folder: &str) -> Vec<Finding> {
         .filter_map(toml::Value::as_table)
         .flat_map(toml::Table::iter)
         .filter_map(|(name, given)| {
-            // `package = "…"` is the crate behind a name of one's own choice.
+            // A renamed dependency has its real crate name in `package`.
             let real = given.get("package").and_then(toml::Value::as_str).unwrap_or(name);
             is_forbidden(real).then(|| {
                 Finding::of(

@@ -1,8 +1,8 @@
-//! The sources of the pure crates use no I/O of the standard library, no clock and
-//! no collection whose order differs from run to run.
+//! Checks that the pure crates use no standard library I/O, clocks or collections with
+//! non-deterministic order.
 //!
-//! Hash maps are refused outright instead of only their iteration: whether one is
-//! iterated shows in another function, and `BTreeMap` costs nothing here.
+//! Hash maps are banned entirely, because iteration can happen far from the declaration, and
+//! `BTreeMap` is fast enough here.
 
 use super::{Finding, PURE_CRATES, Tree};
 

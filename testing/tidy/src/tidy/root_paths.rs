@@ -1,18 +1,19 @@
-//! Finds the paths in a Rust file that start at the root of its crate.
+//! Finds the paths in a Rust file that start at the crate root.
 //!
-//! It reads tokens, not a syntax tree. So it also sees paths in macros, and never those in comments.
+//! This scans tokens rather than a syntax tree, so it includes paths inside macros and ignores
+//! comments.
 
 use proc_macro2::{Delimiter, Group, LexError, TokenStream, TokenTree};
 
-/// The first name of a path after the root: `store` in `crate::store::Tx`.
+/// The first path segment after the crate root, such as `store` in `crate::store::Tx`.
 #[derive(Debug, PartialEq, Eq)]
 pub(super) struct RootPath {
-    /// `*` or `self` if the path takes the whole root.
+    /// The segment's name, or `*` or `self` if the whole root is imported.
     pub(super) name: String,
     pub(super) line: usize,
 }
 
-/// The paths of a file whose module is `depth` levels below the root.
+/// Returns the root-relative paths in a file whose module is `depth` levels below the crate root.
 pub(super) fn root_paths(text: &str, depth: usize) -> Result<Vec<RootPath>, LexError> {
     let mut found = Vec::new();
     scan(text.parse()?, depth, &mut found);
@@ -45,7 +46,7 @@ fn scan(stream: TokenStream, depth: usize, found: &mut Vec<RootPath>) {
     }
 }
 
-/// Attributes name paths in quotes: `#[serde(with = "crate::clock")]`.
+/// Scans a quoted path in an attribute, such as `#[serde(with = "crate::clock")]`.
 fn scan_quoted(literal: &str, line: usize, depth: usize, found: &mut Vec<RootPath>) {
     let text = literal.trim_matches('"');
     if text.starts_with("crate::") || text.starts_with("super::") {
@@ -54,8 +55,8 @@ fn scan_quoted(literal: &str, line: usize, depth: usize, found: &mut Vec<RootPat
     }
 }
 
-/// Continues a path that has reached a module `depth` levels below the root. Returns the tokens
-/// that it did not read.
+/// Scans the rest of a path that has reached a module `depth` levels below the root. Returns the
+/// unconsumed tokens.
 fn follow<'a>(tokens: &'a [TokenTree], depth: usize, found: &mut Vec<RootPath>) -> &'a [TokenTree] {
     match tokens {
         [TokenTree::Punct(one), TokenTree::Punct(two), after @ ..]
@@ -92,7 +93,7 @@ fn segment<'a>(
     after
 }
 
-/// Reads each path of `{a, b::c}`.
+/// Scans each path in a group such as `{a, b::c}`.
 fn branches(group: &Group, depth: usize, found: &mut Vec<RootPath>) {
     let tokens: Vec<TokenTree> = group.stream().into_iter().collect();
     let is_comma =

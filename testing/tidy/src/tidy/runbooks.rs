@@ -1,4 +1,4 @@
-//! Each alert has a section in `docs/alerts.md` that says what to do.
+//! Checks that each Prometheus alert has a runbook section in `docs/alerts.md`.
 
 use super::{Finding, Tree};
 

@@ -1,6 +1,8 @@
-//! The reference has each setting of `packaging/config/` with its default, and no other.
+//! Checks that the settings reference lists exactly the settings and defaults in
+//! `packaging/config/`.
 //!
-//! The tests `shipped_configuration` of both programs hold those files against the code.
+//! The `shipped_configuration` tests of the agent and control plane check those files against the
+//! code.
 
 use std::collections::BTreeMap;
 
@@ -8,13 +10,13 @@ use super::reference::{section, subjects};
 use super::{Finding, Tree};
 
 const PAGE: &str = "docs/reference/settings.md";
-/// Each section of the page, and its file.
+/// Maps each section of the reference to its configuration file.
 const PROGRAMS: [(&str, &str); 2] = [
     ("Control plane", "packaging/config/control-plane.toml"),
     ("Agent", "packaging/config/agent.toml"),
 ];
 
-/// Dotted keys and their defaults.
+/// Default values, keyed by dotted setting name.
 type Defaults<'a> = BTreeMap<String, &'a str>;
 
 pub(super) fn check(tree: &Tree) -> Vec<Finding> {
@@ -33,7 +35,8 @@ pub(super) fn check(tree: &Tree) -> Vec<Finding> {
     messages.into_iter().map(|message| Finding::of(PAGE, message)).collect()
 }
 
-/// The lines `#key = value`. Prose has a blank after its `#`.
+/// Parses the `#key = value` lines in a configuration file. Lines with a space after the `#` are
+/// ordinary comments.
 fn shipped(file: &str) -> Defaults<'_> {
     let mut prefix = String::new();
     let mut defaults = Defaults::new();
@@ -48,7 +51,8 @@ fn shipped(file: &str) -> Defaults<'_> {
     defaults
 }
 
-/// A code span is a key, or in parentheses the default of the key before it.
+/// Parses the documented settings. Each code span is a key, unless it is in parentheses, in which
+/// case it is the previous key's default.
 fn listed(text: &str) -> Defaults<'_> {
     let mut defaults = Defaults::new();
     for subject in subjects(text) {

@@ -1,7 +1,7 @@
-//! The tree in memory: every text file by its path from the root.
+//! An in-memory snapshot of the repository's text files.
 //!
-//! Read once, so that a rule cannot depend on the machine and its test can be
-//! a handful of lines. Whatever git ignores is left out, and so is what is not text.
+//! The files are read once, so that rules don't depend on the machine and are easy to test. Binary
+//! files and files ignored by git are excluded.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::path::Path;
@@ -9,19 +9,19 @@ use std::process::Command;
 
 use anyhow::{Context, Result, ensure};
 
-/// Files past this size are data, not something to hold rules against.
+/// Files larger than this are treated as data and are not checked.
 const LARGEST_TEXT_BYTES: u64 = 4 * 1024 * 1024;
 
-/// Paths use `/` and start at the root; texts are whole files.
+/// File contents, keyed by `/`-separated paths relative to the repository root.
 #[derive(Debug, Default)]
 pub(crate) struct Tree {
     files: BTreeMap<String, String>,
-    /// Files and folders, also those whose content is not text.
+    /// All file and directory paths, including those of binary files.
     paths: BTreeSet<String>,
 }
 
 impl Tree {
-    /// Reads what git tracks, and what it would track if it were added.
+    /// Reads all tracked files, and all untracked files that git doesn't ignore.
     pub(crate) fn read(root: &Path) -> Result<Self> {
         let listed = Command::new("git")
             .args(["ls-files", "-z", "--cached", "--others", "--exclude-standard"])
@@ -33,10 +33,11 @@ impl Tree {
             "git ls-files: {}",
             String::from_utf8_lossy(&listed.stderr)
         );
+
         let mut tree = Self::default();
         for path in String::from_utf8(listed.stdout)?.split_terminator('\0') {
             let on_disk = root.join(path);
-            // A file deleted but not yet committed is still listed.
+            // Skip deleted files, which git still lists until the deletion is committed.
             let Ok(metadata) = on_disk.metadata() else { continue };
             if !metadata.is_file() {
                 continue;
@@ -76,18 +77,19 @@ impl Tree {
         self.files.get(path).map(String::as_str)
     }
 
-    /// Whether a file or a folder stands at this path.
+    /// Returns `true` if a file or directory exists at `path`.
     pub(super) fn exists(&self, path: &str) -> bool {
         self.paths.contains(path.trim_end_matches('/'))
     }
 
-    /// Whether any file or folder, wherever it is, has this name.
+    /// Returns `true` if a file or directory called `name` exists anywhere in the tree.
     pub(super) fn exists_somewhere(&self, name: &str) -> bool {
         let name = name.trim_end_matches('/');
         self.paths.iter().any(|path| file_name(path) == name)
     }
 
-    /// Files below a folder (`""` is the root), with their texts, in order of path.
+    /// Iterates over the paths and contents of the files under `dir`, in path order. An empty `dir`
+    /// means the root.
     pub(super) fn below<'a>(&'a self, folder: &'a str) -> impl Iterator<Item = (&'a str, &'a str)> {
         self.files
             .iter()
@@ -95,7 +97,7 @@ impl Tree {
             .map(|(path, text)| (path.as_str(), text.as_str()))
     }
 
-    /// Files whose name ends in `.extension`.
+    /// Iterates over the files with the given extension.
     pub(super) fn with_extension<'a>(
         &'a self,
         extension: &'a str,
@@ -104,7 +106,7 @@ impl Tree {
     }
 }
 
-/// What stands after the last dot of the file's name, or nothing.
+/// Returns the file's extension, or an empty string if it has none.
 pub(super) fn extension_of(path: &str) -> &str {
     file_name(path).rsplit_once('.').map_or("", |(_, extension)| extension)
 }

@@ -1,4 +1,4 @@
-//! An open group, an acknowledged incident, and an escalation between its two steps.
+//! Fixtures for an open incident group, an acknowledged incident and a partly completed escalation.
 
 use crate::installation::api::{WITHIN, incident_of, items, pause, until_outcome, until_sent};
 use crate::installation::{NEW_TARGETS, REGIONS};
@@ -8,12 +8,12 @@ use hyperverge_cli::client::Incident;
 use hyperverge_cli::wait::{Seen, until};
 use serde_json::{Value, json};
 
-// Monitors and their targets, where nobody listens. Only the group's members share a network.
+// Monitor names and their unreachable targets. Only the grouped monitors share a network.
 const GROUP: [(&str, &str); 2] = [("stock", "127.85.0.1:1"), ("shipping", "127.85.0.1:2")];
 const ACKNOWLEDGED: (&str, &str) = ("archive", "127.86.0.1:1");
 const ESCALATING: (&str, &str) = ("billing", "127.87.0.1:1");
 
-// Mail channels. Unlike webhooks, they need no new address after the upgrade.
+// These are email channels, because webhooks would need new URLs after the upgrade.
 const WAREHOUSE: &str = "warehouse";
 const DESK: &str = "desk";
 const FIRST_STEP: &str = "team-lead";
@@ -25,6 +25,7 @@ pub(super) async fn make(bed: &Bed) -> Result<()> {
         let channel = json!({ "name": name, "kind": "email", "config": config, "default": false });
         bed.client.create_channel(&channel).await?;
     }
+
     let steps = json!([
         { "after": "1s", "channels": [FIRST_STEP] },
         { "after": "45s", "channels": [LAST_STEP] },
@@ -48,7 +49,8 @@ pub(super) async fn check(bed: &Bed) -> Result<()> {
     fail_again(bed, ACKNOWLEDGED.0).await?;
     fail_again(bed, ESCALATING.0).await?;
     tokio::try_join!(end_group(bed), end_escalation(bed))?;
-    // Without the acknowledgement, its last step would have come before that of the escalation.
+    // If the acknowledgement had been lost, this incident would have reached its last step before
+    // the other escalation did.
     let incident = incident_of(bed, ACKNOWLEDGED.0).await?;
     ensure!(incident.state == "acknowledged", "the acknowledgement is lost: {incident:?}");
     until_sent(bed, &incident.id.to_string(), LAST_STEP, &[]).await
@@ -68,7 +70,7 @@ async fn fail_again(bed: &Bed, name: &str) -> Result<()> {
     until_outcome(bed, &monitor_id, REGIONS[0], &since, "fail").await
 }
 
-/// The group is still open, and has one notification of its end when its members end.
+/// Checks that the group is still open, and sends one resolution when its members resolve.
 async fn end_group(bed: &Bed) -> Result<()> {
     let lead = group_lead(bed, "open").await?;
     for (name, _) in GROUP {
@@ -79,7 +81,8 @@ async fn end_group(bed: &Bed) -> Result<()> {
     Ok(())
 }
 
-/// The last step follows, no step is repeated, and the channels of all steps get the end.
+/// Checks that the last step runs, no step is repeated, and every step's channel receives the
+/// resolution.
 async fn end_escalation(bed: &Bed) -> Result<()> {
     let incident = incident_of(bed, ESCALATING.0).await?.id.to_string();
     until_sent(bed, &incident, LAST_STEP, &["opened"]).await?;
@@ -87,13 +90,14 @@ async fn end_escalation(bed: &Bed) -> Result<()> {
     for channel in [DESK, FIRST_STEP, LAST_STEP] {
         until_sent(bed, &incident, channel, &["opened", "resolved"]).await?;
     }
+
     let mut mails = bed.receiver()?.emails()?;
     mails.retain(|mail| mail.envelope_to == [address(LAST_STEP)]);
     ensure!(mails.iter().map(|mail| mail.kind()).eq(["opened", "resolved"]), "{mails:?}");
     Ok(())
 }
 
-/// Makes a monitor that fails, and returns the id of its incident.
+/// Creates a failing monitor and returns its incident's ID.
 async fn fail(bed: &Bed, (name, target): (&str, &str), team: &str) -> Result<String> {
     let spec = json!({
         "kind": "tcp", "target": target, "regions": REGIONS, "notify": [team], "labels": { "team": team },
@@ -103,7 +107,8 @@ async fn fail(bed: &Bed, (name, target): (&str, &str), team: &str) -> Result<Str
     Ok(bed.until_incident(&monitor, "it is down", WITHIN, down).await?.id.to_string())
 }
 
-/// Waits until [`GROUP`] is a group in `state`. Returns the incident that its notifications name.
+/// Waits until the group for [`GROUPED_MONITORS`] is in `state`, and returns its lead incident's
+/// ID.
 async fn group_lead(bed: &Bed, state: &str) -> Result<String> {
     until(&format!("the group is {state}"), WITHIN, async || {
         let groups = items(bed, &format!("groups?state={state}")).await?;

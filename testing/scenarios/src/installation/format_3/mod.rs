@@ -1,4 +1,4 @@
-//! Makes what format 3 stores besides, and checks that it goes on after an upgrade.
+//! Creates the data that is new in format 3, and checks that it still works after an upgrade.
 
 mod incidents;
 mod reports;
@@ -8,16 +8,18 @@ use crate::Bed;
 use anyhow::Result;
 use jiff::Timestamp;
 
-/// Adds to what [`super::furnish()`] made. Stop the control plane at once afterwards, because the
-/// last step of an escalation is due within a minute.
+/// Adds format 3 data to the installation created by [`super::populate()`].
+///
+/// Stop the control plane immediately afterwards, because the last escalation step is due within a
+/// minute.
 pub async fn furnish_format_3(bed: &Bed) -> Result<()> {
     secrets::make(bed).await?;
     reports::make(bed).await?;
     incidents::make(bed).await
 }
 
-/// Fails unless everything of [`furnish_format_3`] still works. The released control plane was gone by
-/// `upgraded_at`, and today's programs must run.
+/// Checks the data from [`populate_format_3`]. The old control plane must have stopped by
+/// `upgraded_at`, and the upgraded binaries must be running.
 pub async fn check_format_3(bed: &Bed, upgraded_at: Timestamp) -> Result<()> {
     incidents::check(bed).await?;
     secrets::check(bed).await?;

@@ -1,4 +1,4 @@
-//! Two objectives, a correction of each kind, and a report schedule.
+//! Fixtures for two SLOs, one correction of each kind and a report schedule.
 
 use crate::installation::OUTAGE;
 use crate::installation::api::{WITHIN, items};
@@ -10,7 +10,7 @@ use serde_json::{Value, json};
 
 const SCHEDULE: &str = "monthly";
 const READER: &str = "reports@example.com";
-/// The kind of each correction, its reason, and how many seconds before the recording it begins.
+/// Each correction's kind, reason and start time, in seconds before the recording.
 const CORRECTIONS: [(&str, &str, i64); 2] =
     [("outage", "Card payments were declined", 8), ("exclude", "A firewall blocked the checks", 4)];
 const CORRECTED_FOR: SignedDuration = SignedDuration::from_secs(3);
@@ -24,6 +24,7 @@ pub(super) async fn make(bed: &Bed) -> Result<()> {
     for objective in [available, fast] {
         bed.client.post::<Value>("objectives", &objective).await?;
     }
+
     for (kind, reason, ago) in CORRECTIONS {
         let start = clock::wall() - SignedDuration::from_secs(ago);
         let correction = json!({
@@ -32,6 +33,7 @@ pub(super) async fn make(bed: &Bed) -> Result<()> {
         });
         bed.client.post::<Value>("corrections", &correction).await?;
     }
+
     let schedule = json!({
         "name": SCHEDULE, "title": "Acme's services", "to": [READER], "every": "month",
         "time_zone": "Europe/Berlin", "labels": { "team": "payments" }, "public": true,
@@ -58,7 +60,7 @@ async fn until_objectives_are_renewed(bed: &Bed, since: Timestamp) -> Result<()>
     .await
 }
 
-/// The recording may be younger than a month, so this asks for a report instead of waiting for one.
+/// Triggers a report manually, because the monthly schedule may not be due yet.
 async fn check_schedule(bed: &Bed) -> Result<()> {
     let path = format!("report-schedules/{}", bed.id_of("report-schedules", SCHEDULE).await?);
     bed.client.post::<Value>(&format!("{path}/send"), &json!({})).await?;
@@ -71,7 +73,7 @@ async fn check_schedule(bed: &Bed) -> Result<()> {
     .await
 }
 
-/// A report of each corrected time names the reason, and has the corrected uptime.
+/// Checks that a report for each corrected period includes the reason and the corrected uptime.
 async fn check_corrections(bed: &Bed) -> Result<()> {
     let corrections = items(bed, "corrections").await?;
     for (kind, reason, _) in CORRECTIONS {

@@ -1,4 +1,4 @@
-//! Two named secrets: a monitor sends one, and a channel sends the other.
+//! Fixtures for two named secrets: one used by a monitor and one by a channel.
 
 use crate::installation::api::{WITHIN, until_outcome};
 use crate::installation::{NEW_TARGETS, REGIONS, TARGETS};
@@ -9,7 +9,7 @@ use std::net::IpAddr;
 
 const MONITOR: &str = "orders";
 const CHANNEL: &str = "tickets";
-/// Both values contain the token that the test searches for in the control plane's files.
+/// Both tokens contain the text that the upgrade test searches for in the control plane's files.
 const MONITOR_TOKEN: &str = "a-token-of-the-orders";
 const CHANNEL_TOKEN: &str = "a-token-of-the-tickets";
 
@@ -18,6 +18,7 @@ pub(super) async fn make(bed: &Bed) -> Result<()> {
         let secret = json!({ "name": name, "value": value, "hosts": [TARGETS, NEW_TARGETS] });
         bed.client.post::<Value>("secrets", &secret).await?;
     }
+
     let url = start_target(TARGETS)?;
     let config = json!({
         "url": format!("{url}/{CHANNEL}"), "headers": { "X-Api-Key": "{{secret.TICKETS_TOKEN}}" },
@@ -25,6 +26,7 @@ pub(super) async fn make(bed: &Bed) -> Result<()> {
     });
     let channel = json!({ "name": CHANNEL, "kind": "custom", "config": config, "default": false });
     bed.client.create_channel(&channel).await?;
+
     let spec = json!({
         "target": format!("{url}/{MONITOR}"), "regions": REGIONS,
         "http": { "auth": { "bearer": "{{secret.ORDERS_TOKEN}}" } },
@@ -33,7 +35,7 @@ pub(super) async fn make(bed: &Bed) -> Result<()> {
     bed.until_up(&monitor, REGIONS.len(), WITHIN).await
 }
 
-/// Both values reach a new target, although nobody enters them again.
+/// Checks that both secrets are sent to a new target without being entered again.
 pub(super) async fn check(bed: &Bed) -> Result<()> {
     let url = start_target(NEW_TARGETS)?;
     let channel = format!("channels/{}", bed.id_of("channels", CHANNEL).await?);
@@ -53,7 +55,7 @@ pub(super) async fn check(bed: &Bed) -> Result<()> {
     Ok(())
 }
 
-/// Starts a target that accepts each token at its own path only. Returns its URL.
+/// Starts a target that requires the matching token on each path, and returns its URL.
 fn start_target(ip: IpAddr) -> Result<String> {
     let address = targets::replying(ip, |request| {
         let has = |name: &str, token: &str| {

@@ -1,4 +1,5 @@
-//! The manual names each field of the resources in `docs/openapi.json`, and of webhooks.
+//! Checks that the documentation mentions every field of the resources in `docs/openapi.json` and
+//! of webhook payloads.
 
 mod notifications;
 
@@ -12,7 +13,7 @@ use notifications::{CHANNELS, WEBHOOKS};
 
 const DOCUMENT: &str = "docs/openapi.json";
 
-/// Each schema, and the pages that describe its fields, or its values if it is a list of words.
+/// Maps each schema to the pages that must document its fields, or its values if it is an enum.
 const PAGES: &[(&str, &[&str])] = &[
     ("MonitorSpec", &["docs/reference/monitors.md", "docs/reference/checks.md"]),
     ("NewNamedSecret", &["docs/guides/secrets.md"]),
@@ -29,9 +30,9 @@ const PAGES: &[(&str, &[&str])] = &[
     ("NewReportSchedule", &["docs/guides/reports.md"]),
 ];
 
-/// Every resource has them, and `docs/reference/api.md` describes them once.
+/// Fields shared by all resources, which are documented once in `docs/reference/api.md`.
 const COMMON: [&str; 2] = ["id", "revision"];
-/// The description of a field that only answers have.
+/// The description that identifies a response-only field.
 const IGNORED: &str = "Ignored in requests.";
 
 pub(super) fn check(tree: &Tree) -> Vec<Finding> {
@@ -54,20 +55,22 @@ fn check_pages(tree: &Tree, schemas: &Value, table: &[(&str, &[&str])]) -> Vec<F
         if wanted.is_empty() {
             findings.push(Finding::of(DOCUMENT, format!("has no schema {name} with fields")));
         }
+
         let texts: Vec<&str> = pages.iter().filter_map(|page| tree.text(page)).collect();
         findings.extend(lacking(pages.first().unwrap_or(&DOCUMENT), &texts, wanted, name));
     }
     findings
 }
 
-/// A finding at `page` for each of the `wanted` fields of `owner` that none of the `texts` names.
+/// Returns a finding on `page` for each `required` field of `owner` that none of `texts` mentions.
 fn lacking(page: &str, texts: &[&str], wanted: BTreeSet<&str>, owner: &str) -> Vec<Finding> {
     let named: BTreeSet<String> = texts.iter().copied().flat_map(words_in_code).collect();
     let missing = wanted.into_iter().filter(|it| !named.contains(*it) && !COMMON.contains(it));
     missing.map(|it| Finding::of(page, format!("lacks `{it}` of {owner}"))).collect()
 }
 
-/// The fields of `schema` at every depth. `followed` has the references that are done.
+/// Recursively collects the field names in `schema`. `visited` holds the references already
+/// followed.
 fn collect_fields<'a>(
     schema: &'a Value,
     schemas: &'a Value,
@@ -90,12 +93,14 @@ fn collect_fields<'a>(
             parts.push(field);
         }
     }
+
     for part in parts {
         collect_fields(part, schemas, followed, fields);
     }
 }
 
-/// The words in code spans. A block of code does not count, because an example explains nothing.
+/// Returns the identifiers in inline code spans. Code blocks are ignored, because an example
+/// doesn't explain a field.
 fn words_in_code(page: &str) -> Vec<String> {
     let mut words = Vec::new();
     for event in Parser::new(page) {

@@ -1,4 +1,4 @@
-//! The fields of channels, kind by kind, and those of a webhook's body.
+//! Checks that the fields of each channel kind and of the webhook payload are documented.
 
 use std::collections::BTreeSet;
 
@@ -9,14 +9,15 @@ use super::{Finding, Tree, lacking};
 pub(super) const CHANNELS: &str = "docs/reference/channels.md";
 pub(super) const WEBHOOKS: &str = "docs/reference/webhooks.md";
 
-/// The API's document does not have the body, so its fields come from these files' structs.
+/// The source files that define the webhook payload, which isn't part of the OpenAPI document.
 const BODY_SOURCES: [&str; 2] = [
     "control-plane/core/src/notification/channels/webhook_body.rs",
     "control-plane/core/src/notification/notice.rs",
 ];
 const BODY: &str = "WebhookBody";
 
-/// Many kinds have a `url` or a `token`, so each field must be under the heading of its own kind.
+/// Checks that each channel field is documented under its own kind's heading, because many kinds
+/// share names such as `url` and `token`.
 pub(super) fn check_kinds(tree: &Tree, schemas: &Value) -> Vec<Finding> {
     let page = tree.text(CHANNELS).unwrap_or_default();
     let Some(configs) = schemas["ChannelConfig"]["anyOf"].as_array() else {
@@ -44,7 +45,7 @@ pub(super) fn check_body(tree: &Tree) -> Vec<Finding> {
     lacking(WEBHOOKS, &[tree.text(WEBHOOKS).unwrap_or_default()], wanted, BODY)
 }
 
-/// The serialised fields of the struct `name`, and of the structs in them.
+/// Collects the serialised field names of the struct `name` and its nested structs.
 fn collect_struct<'a>(source: &'a str, name: &str, fields: &mut BTreeSet<&'a str>) {
     let heads = [format!("struct {name} {{"), format!("struct {name}<")];
     let lines = source.lines().skip_while(|line| !heads.iter().any(|head| line.contains(head)));
@@ -56,7 +57,7 @@ fn collect_struct<'a>(source: &'a str, name: &str, fields: &mut BTreeSet<&'a str
             continue;
         };
         if !std::mem::take(&mut is_flattened) {
-            // Without `pub` and `r#`.
+            // Strip the `pub` and `r#` prefixes.
             fields.extend(field.rsplit([' ', '#']).next());
         }
         for word in type_.split(|letter: char| !letter.is_alphanumeric()) {
