@@ -386,15 +386,15 @@ mod tests {
     #[test]
     fn alert_summary_does_not_depend_on_message() {
         let spec = job("");
-        let now = 6_000 * MINUTE;
-        for (reports, expected) in [
+        let now = Timestamp::from_millis(6_000 * MINUTE);
+for (reports, expected) in [
             (&[][..], "no report yet"),
             (&[Report::Start], "running since 1970-01-01 00:00:00 UTC"),
             (&[Report::Failure], "ended with exit code 3"),
         ] {
             let mut reported = Reported::default();
             for report in reports {
-                reported.take(&spec, *report, Some(3), 0);
+                reported.take(&spec, *report, Some(3), Timestamp::UNIX_EPOCH);
             }
 
             let standing = standing(&spec, &reported, now);

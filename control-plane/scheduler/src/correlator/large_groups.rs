@@ -30,8 +30,9 @@ pub(super) async fn mark(
         // notification.
         let is_new = group.is_none_or(|id| changes.formed.values().any(|formed| formed.id == id));
         let together = if is_new { members } else { compared + members };
-        if together > COMPARED_MEMBERS && let Some(id) = incidents.first()
-                large.push(Mark { incident_id: *id, due_at: Timestamp::UNIX_EPOCH, announced_since: Some(now) });, else {
+        if together > COMPARED_MEMBERS && let Some(id) = incidents.first() {
+large.push(Mark { incident_id: *id, due_at: Timestamp::UNIX_EPOCH, announced_since: Some(now) });
+} else {
                 compared += if is_new { 0 } else { members };
                 others.extend(incidents);
             }

@@ -20,12 +20,17 @@ use hyperverge_protocol::redaction::{redact_failed_row, redact_row};
 use hyperverge_protocol::wire::{self, ResultRow};
 use serde_json::json;
 use std::collections::BTreeMap;
-use uuid::Uuid;
+use hyperverge_control_core::ids::{MonitorId, RegionId};
+use hyperverge_control_core::time::{TimeDelta, Timestamp};
 
-const MONITOR: Uuid = Uuid::from_u128(1);
-const REGION: Uuid = Uuid::from_u128(2);
-const INTERVAL_MS: i64 = 30_000;
+const MONITOR: MonitorId = MonitorId::from_u128(1);
+const REGION: RegionId = RegionId::from_u128(2);
+const INTERVAL: TimeDelta = TimeDelta::from_secs(30);
 const API_KEY: &str = "hunter2hunter2";
+
+fn slot_start(slot: i64) -> Timestamp {
+Timestamp::UNIX_EPOCH + INTERVAL * slot
+}
 
 fn spec() -> MonitorSpec {
     let spec = json!({
@@ -73,7 +78,7 @@ fn result_row(reason: Reason, message: FailureMessage, sample: &'static str) -> 
     observation.set_message(message);
     Secrets::new(&spec()).hide(&mut observation, &[]);
 
-    let due_us = INTERVAL_MS * 1_000;
+    let due_us = slot_start(1).to_micros().as_micros();
     let mut row = ResultRow {
         monitor_id: MONITOR.as_bytes().to_vec().into(),
         revision: 1,
@@ -92,31 +97,31 @@ fn result_row(reason: Reason, message: FailureMessage, sample: &'static str) -> 
 
 /// Ingests the row, and returns its report as if the check had run in `slot`.
 fn ingest(row: &ResultRow, slot: i64) -> CheckReport {
-    let slots = Slots::new(0, INTERVAL_MS);
+    let slots = Slots::new(Timestamp::UNIX_EPOCH, INTERVAL);
     let assigned =
         AssignedSlots { monitor_id: MONITOR, revision: 1, slots, first_slot: 0, last_slot: None };
-    let validator = RowValidator::new([assigned], BTreeMap::new(), None, 2 * INTERVAL_MS);
+    let validator = RowValidator::new([assigned], BTreeMap::new(), None, slot_start(2));
     let Some(SlotReport::Check(check)) = validator.row(row).unwrap().report else {
         unreachable!("a dated row always has a check report");
     };
-    CheckReport { slot, started_at: slot * INTERVAL_MS, ..check }
+    CheckReport { slot, started_at: slot_start(slot), ..check }
 }
 
 /// Returns the cause that an alert shows once a region has reported the row three times.
 fn alert_cause(row: &ResultRow) -> String {
     let mut counter = StreakCounter::new(1, Thresholds::of(&spec()), None, None);
     for slot in 1..=3 {
-        counter.step(&SlotReport::Check(ingest(row, slot)), slot * INTERVAL_MS);
+        counter.step(&SlotReport::Check(ingest(row, slot)), slot_start(slot));
     }
 
-    let now = 3 * INTERVAL_MS;
+    let now = slot_start(3);
     let region = MonitorRegion {
         region: "eu-west".to_owned(),
         region_id: Some(REGION),
         held: Some(RegionAssignment {
             revision: 1,
             first_slot: 0,
-            slots: Slots::new(0, INTERVAL_MS),
+            slots: Slots::new(Timestamp::UNIX_EPOCH, INTERVAL),
             predecessor_through: None,
             complete_through: Some(now),
             distrusted: false,
@@ -126,7 +131,7 @@ fn alert_cause(row: &ResultRow) -> String {
         no_vote: None,
         rate: None,
     };
-    let state = view(&region, INTERVAL_MS, now);
+    let state = view(&region, INTERVAL, now);
     seen_by(state.reason.as_deref(), &[NoticeRegion::from(&state)]).unwrap()
 }
 
