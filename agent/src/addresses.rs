@@ -75,7 +75,7 @@ mod tests {
 
     #[test]
     fn gateway_that_advertises_only_itself_keeps_the_others() {
-        let agent_id = AgentId::of(&SigningKey::from_bytes(&[1; 32]).verifying_key());
+        let agent_id = AgentId::from_key(&SigningKey::from_bytes(&[1; 32]).verifying_key());
         let enrolled = r#"{ "addresses": ["a:1", "b:1", "c:1"] }"#;
         let mut known: KnownAddresses = serde_json::from_str(enrolled).unwrap();
         for (gateway, expected) in [("b:1", ["b:1", "a:1", "c:1"]), ("c:1", ["c:1", "a:1", "b:1"])]

@@ -12,7 +12,7 @@ pub use link::{Link, ProxyVariables, Transport};
 
 use hyperverge_protocol::duration::Span;
 use hyperverge_protocol::egress::parse_url;
-use hyperverge_protocol::settings::{Override, SettingsError, lay};
+use hyperverge_protocol::settings::{Override, SettingsError, merge_layers};
 use serde::{Deserialize, Serialize};
 use std::net::SocketAddr;
 use std::path::{Path, PathBuf};
@@ -167,7 +167,7 @@ impl Config {
             }
         }
 
-        let found = lay::<Self>(file_name, file, &overrides);
+        let found = merge_layers::<Self>(file_name, file, &overrides);
         let mut config = found.settings;
         config.link.environment = proxies;
         let mut problems: Vec<_> = found.problems.into_iter().map(ConfigError::from).collect();
@@ -281,7 +281,7 @@ mod tests {
     fn networks_may_have_host_bits_or_be_one_address() {
         let file = "[egress]\nallow = [\"127.0.0.1/8\", \" 192.0.2.7 \"]";
         let policy = load(file, &[]).expect("good").egress.policy().expect("good");
-        let allowed = |address: &str| policy.judge(address.parse().expect("an address")).is_ok();
+        let allowed = |address: &str| policy.check_address(address.parse().expect("an address")).is_ok();
         assert!(allowed("127.9.9.9") && allowed("192.0.2.7") && !allowed("192.0.2.8"));
     }
 

@@ -3,7 +3,7 @@
 
 use crate::limits;
 use crate::status::Status;
-use hyperverge_protocol::limits::SET_LEAD;
+use hyperverge_protocol::limits::ASSIGNMENT_LEAD_TIME;
 use std::sync::atomic::Ordering::Relaxed;
 use std::time::Duration;
 use tokio::sync::{mpsc, oneshot};
@@ -32,6 +32,6 @@ pub(crate) async fn hand_over(link: &mpsc::Sender<oneshot::Sender<bool>>, status
 
     // Keep running briefly, because slots that are due just after the new set still belong to this
     // agent.
-    sleep(SET_LEAD + POLL).await;
+    sleep(ASSIGNMENT_LEAD_TIME + POLL).await;
     info!(left = status.monitors.load(Relaxed), "monitors are handed over");
 }

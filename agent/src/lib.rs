@@ -42,5 +42,5 @@ pub mod status;
 /// Returns this machine's hostname, or an empty string if none is set.
 pub fn host_name() -> String {
     let name = rustix::system::uname().nodename().to_string_lossy().into_owned();
-    name.chars().take(hyperverge_protocol::limits::SHORT_TEXT_BYTES / 4).collect()
+    name.chars().take(hyperverge_protocol::limits::MAX_SHORT_TEXT_BYTES / 4).collect()
 }

@@ -23,7 +23,7 @@ pub const SPOOL_QUEUE: usize = 256;
 /// Size of the in-memory cache of unacknowledged batches, which avoids most disk reads.
 pub const SPOOL_CACHE_BYTES: usize = 8 * 1024 * 1024;
 /// Maximum size of a record in a spool segment.
-pub const RECORD_BYTES: usize = hyperverge_protocol::limits::FRAME_BYTES + 1_024;
+pub const RECORD_BYTES: usize = hyperverge_protocol::limits::MAX_FRAME_BYTES + 1_024;
 /// How often the spool's metadata file is updated.
 pub const SPOOL_META_EVERY_MS: i64 = 10_000;
 /// Capacity of the queue of frames received from the control plane.

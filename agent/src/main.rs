@@ -74,7 +74,7 @@ fn main() -> ExitCode {
     match execute(arguments) {
         Ok(code) => code,
         Err(error) => {
-            hyperverge_logging::last_words(std::io::stdout(), &format!("error: {error:#}"));
+            hyperverge_logging::print_exit_message(std::io::stdout(), &format!("error: {error:#}"));
             ExitCode::FAILURE
         }
     }

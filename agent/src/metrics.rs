@@ -287,7 +287,7 @@ mod tests {
     #[test]
     fn a_check_is_counted() {
         let metrics = Metrics::new();
-        let seen = Observation::bare(Outcome::Ok, None, "");
+        let seen = Observation::new(Outcome::Ok, None, "");
         metrics.observe(&seen, Duration::from_millis(3));
         let text = metrics.render();
         assert!(text.contains("monitor_checks_executed_total{outcome=\"ok\"} 1"), "{text}");

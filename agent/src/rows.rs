@@ -3,7 +3,7 @@
 
 use bytes::Bytes;
 use hyperverge_agent_core::schedule::BurstCheck;
-use hyperverge_protocol::limits::{MESSAGE_BYTES, SAMPLE_BYTES};
+use hyperverge_protocol::limits::{MAX_MESSAGE_BYTES, MAX_SAMPLE_BYTES};
 use hyperverge_protocol::outcome::{Observation, Outcome, Phases, Reason};
 use hyperverge_protocol::redaction::{redact_failed_row, redact_row};
 use hyperverge_protocol::trace_context::TraceSeed;
@@ -33,7 +33,7 @@ pub fn row(timing: Timing, mut seen: Observation, trace_seed: Option<TraceSeed>)
     let burst_id = burst.map(|check| Bytes::copy_from_slice(check.id.as_bytes()));
     let failure = (seen.outcome != Outcome::Ok).then(|| seen.take_message());
     let mut sample = seen.sample;
-    sample.truncate(SAMPLE_BYTES);
+    sample.truncate(MAX_SAMPLE_BYTES);
     let mut details = seen.details.map(|details| details.to_wire());
     if let Some(TraceSeed(seed)) = trace_seed {
         details.get_or_insert_default().trace_seed = seed.get();
@@ -52,7 +52,7 @@ pub fn row(timing: Timing, mut seen: Observation, trace_seed: Option<TraceSeed>)
         address: seen.address.map(shown).unwrap_or_default(),
         status: seen.status.map_or(0, u32::from),
         certificate_expires_s: seen.certificate_expires_s.unwrap_or(0),
-        message: cut(seen.message, MESSAGE_BYTES),
+        message: cut(seen.message, MAX_MESSAGE_BYTES),
         sample: sample.into(),
         burst_id: burst_id.unwrap_or_default(),
         burst_index: burst.map_or(0, |check| check.index),
@@ -117,8 +117,8 @@ mod tests {
     #[test]
     fn what_is_too_long_is_cut_between_characters() {
         let mut seen =
-            Observation::bare(Outcome::Fail, Some(Reason::Status), "ä".repeat(MESSAGE_BYTES));
-        seen.sample = vec![1; SAMPLE_BYTES + 9];
+            Observation::new(Outcome::Fail, Some(Reason::Status), "ä".repeat(MAX_MESSAGE_BYTES));
+        seen.sample = vec![1; MAX_SAMPLE_BYTES + 9];
         seen.phases.tls = Some(Duration::from_micros(7));
         let timing = Timing {
             monitor: Uuid::from_u128(5),
@@ -131,8 +131,8 @@ mod tests {
         };
 
         let row = row(timing, seen, None);
-        assert_eq!(row.message.len(), MESSAGE_BYTES);
-        assert_eq!(row.sample.len(), SAMPLE_BYTES);
+        assert_eq!(row.message.len(), MAX_MESSAGE_BYTES);
+        assert_eq!(row.sample.len(), MAX_SAMPLE_BYTES);
         assert_eq!((row.ended_us, row.reason.as_str()), (6_000, "status"));
         let phases = row.phases.expect("set");
         assert_eq!((phases.tls_us, phases.connect_us), (Some(7), None));
@@ -151,7 +151,7 @@ mod tests {
             started_us: 2_500,
             ended_us: 2_600,
         };
-        let row = row(timing, Observation::bare(Outcome::Ok, None, ""), None);
+        let row = row(timing, Observation::new(Outcome::Ok, None, ""), None);
         assert_eq!((row.due_us, row.started_us), (2_500, 2_500));
         assert_eq!((&row.burst_id[..], row.burst_index), (&Uuid::from_u128(7).as_bytes()[..], 2));
     }

@@ -165,7 +165,7 @@ pub(crate) async fn check<P: Prober>(
     let (name, region, timeout, prepared) = match check {
         Check::Ready { name, region, timeout, prepared, .. } => (name, region, *timeout, prepared),
         Check::Unsupported(rule) => {
-            return Observation::bare(
+            return Observation::new(
                 Outcome::Unsupported,
                 Some(Reason::UnsupportedSpec),
                 rule.clone(),
@@ -175,11 +175,11 @@ pub(crate) async fn check<P: Prober>(
 
     let trace = check.trace_seed().map(|seed| {
         let (id, index) = burst.map(|burst| (burst.id, burst.index)).unwrap_or_default();
-        seed.check(slot, id, index.into())
+        seed.context_for_check(slot, id, index.into())
     });
     let id = CheckId { monitor_name: name, region, slot, trace };
     let run = AssertUnwindSafe(prober.run(prepared, id)).catch_unwind();
-    let fault = |says| Observation::bare(Outcome::Unsupported, Some(Reason::AgentFault), says);
+    let fault = |says| Observation::new(Outcome::Unsupported, Some(Reason::AgentFault), says);
     match tokio::time::timeout(timeout + limits::PROBE_OVERTIME, run).await {
         Ok(Ok(seen)) => seen,
         Ok(Err(_)) => fault("the probe crashed"),

@@ -139,7 +139,7 @@ fn main() -> ExitCode {
 
 fn complain(error: &anyhow::Error) -> ExitCode {
     let text = format!("hyperverge-control-plane: {}", telemetry::chain(error.as_ref()));
-    hyperverge_logging::last_words(std::io::stderr(), &text);
+    hyperverge_logging::print_exit_message(std::io::stderr(), &text);
     ExitCode::FAILURE
 }
 

@@ -19,16 +19,16 @@ impl Backoff {
     /// The delay is `first * 2^attempt`, limited to `cap` and then scaled by a random factor
     /// between 0.5 and 1. The jitter prevents many agents from reconnecting at once.
     pub fn delay(&self, attempt: u32, rng: &mut impl Rng) -> Duration {
-        let doubled =
+        let uncapped =
             self.first.saturating_mul(1u32.checked_shl(attempt.min(20)).unwrap_or(u32::MAX));
-        let full = doubled.min(self.cap);
-        full.mul_f64(rng.random_range(0.5..=1.0))
+        let capped = uncapped.min(self.cap);
+        capped.mul_f64(rng.random_range(0.5..=1.0))
     }
 }
 
 /// Retry delays for a failed notification, in seconds. Retries are frequent for the first ten
 /// minutes, while the alert is most urgent, and then follow the Standard Webhooks schedule.
-const DELIVERY_SECONDS: [u64; 21] = [
+const DELIVERY_RETRY_SECS: [u64; 21] = [
     5, 15, 30, 60, 60, 60, 60, 60, 60, 60, 60, 60, // These total about ten minutes.
     300, 1_800, 7_200, 18_000, 36_000, 50_400, 72_000, 86_400, 86_400,
 ];
@@ -46,9 +46,9 @@ pub fn delivery_delay(
     rng: &mut impl Rng,
 ) -> Option<Duration> {
     let index = usize::try_from(attempt.checked_sub(1)?).ok()?;
-    let base = Duration::from_secs(*DELIVERY_SECONDS.get(index)?);
-    let asked = retry_after.unwrap_or_default().min(RETRY_AFTER_MAX);
-    Some(base.max(asked).mul_f64(rng.random_range(1.0..=1.1)))
+    let base = Duration::from_secs(*DELIVERY_RETRY_SECS.get(index)?);
+    let requested = retry_after.unwrap_or_default().min(RETRY_AFTER_MAX);
+    Some(base.max(requested).mul_f64(rng.random_range(1.0..=1.1)))
 }
 
 #[cfg(test)]
@@ -59,7 +59,7 @@ mod tests {
 
     proptest! {
         #[test]
-        fn reconnecting_stays_between_half_and_the_cap(attempt: u32, seed: u64) {
+        fn reconnect_delay_stays_within_bounds(attempt: u32, seed: u64) {
             let mut rng = rand::rngs::StdRng::seed_from_u64(seed);
             let backoff = Backoff { first: Duration::from_millis(200), cap: Duration::from_secs(30) };
             let delay = backoff.delay(attempt, &mut rng);
@@ -67,17 +67,17 @@ mod tests {
         }
 
         #[test]
-        fn a_receiver_may_slow_us_down_but_never_speed_us_up(attempt in 1u32..21, asked in 0u64..10_000) {
+        fn retry_after_never_shortens_delay(attempt in 1u32..21, retry_after_secs in 0u64..10_000) {
             let mut rng = rand::rngs::StdRng::seed_from_u64(1);
-            let asked = Duration::from_secs(asked);
-            let delay = delivery_delay(attempt, Some(asked), &mut rng).expect("still scheduled");
-            let base = Duration::from_secs(DELIVERY_SECONDS[attempt as usize - 1]);
-            prop_assert!(delay >= base && delay >= asked.min(RETRY_AFTER_MAX));
+            let retry_after = Duration::from_secs(retry_after_secs);
+            let delay = delivery_delay(attempt, Some(retry_after), &mut rng).expect("still scheduled");
+            let base = Duration::from_secs(DELIVERY_RETRY_SECS[attempt as usize - 1]);
+            prop_assert!(delay >= base && delay >= retry_after.min(RETRY_AFTER_MAX));
         }
     }
 
     #[test]
-    fn the_schedule_ends() {
+    fn delivery_retries_last_at_least_three_days() {
         let mut rng = rand::rngs::StdRng::seed_from_u64(1);
         let total: Duration =
             (1..).map_while(|attempt| delivery_delay(attempt, None, &mut rng)).sum();

@@ -8,7 +8,7 @@ use jiff::civil::DateTime;
 use jiff::fmt::temporal::Pieces;
 
 const EPOCH: DateTime = DateTime::constant(1970, 1, 1, 0, 0, 0, 0);
-const DAY_S: i32 = 86_400;
+const SECS_PER_DAY: i32 = 86_400;
 
 /// Converts Unix milliseconds to a UTC date and time, saturating at the end of the year 9999.
 pub fn utc(ms: i64) -> DateTime {
@@ -17,8 +17,8 @@ pub fn utc(ms: i64) -> DateTime {
 
 /// Converts a UTC date and time to Unix milliseconds.
 pub fn millis(utc: DateTime) -> i64 {
-    let since = utc.duration_since(EPOCH);
-    since.as_secs() * 1_000 + i64::from(since.subsec_millis())
+    let since_epoch = utc.duration_since(EPOCH);
+    since_epoch.as_secs() * 1_000 + i64::from(since_epoch.subsec_millis())
 }
 
 /// Formats Unix milliseconds as RFC 3339 in UTC, for example `2026-01-31T12:00:00.000Z`.
@@ -30,25 +30,25 @@ pub fn rfc3339(ms: i64) -> String {
 pub fn parse_rfc3339(text: &str) -> Option<i64> {
     let text = text.to_ascii_uppercase().replacen(' ', "T", 1);
     let (time, offset) = text.split_at(text.rfind(['Z', '+', '-'])?);
-    let (seconds, fraction) = time.split_once('.').unwrap_or((time, "0"));
+    let (datetime, fraction) = time.split_once('.').unwrap_or((time, "0"));
 
     // Validate the format here, because jiff accepts other ISO 8601 forms and rejects fractions
     // longer than nine digits.
-    let form = |text: &str| text.replace(|c: char| c.is_ascii_digit(), "0");
-    if form(seconds) != "0000-00-00T00:00:00"
+    let digit_pattern = |text: &str| text.replace(|c: char| c.is_ascii_digit(), "0");
+    if digit_pattern(datetime) != "0000-00-00T00:00:00"
         || !fraction.bytes().all(|byte| byte.is_ascii_digit())
-        || !["Z", "+00:00", "-00:00"].contains(&form(offset).as_str())
+        || !["Z", "+00:00", "-00:00"].contains(&digit_pattern(offset).as_str())
     {
         return None;
     }
 
-    let text = format!("{seconds}.{fraction:.3}{offset}");
+    let text = format!("{datetime}.{fraction:.3}{offset}");
     let pieces = Pieces::parse(&text).ok()?;
-    let offset_s = Some(pieces.to_numeric_offset()?.seconds()).filter(|s| s.abs() < DAY_S)?;
+    let offset_secs = Some(pieces.to_numeric_offset()?.seconds()).filter(|secs| secs.abs() < SECS_PER_DAY)?;
     // jiff clamps a leap second to 59, so add the second back.
-    let leap_s = i32::from(seconds.ends_with("60"));
-    let local = millis(pieces.date().to_datetime(pieces.time()?));
-    Some(local + i64::from(leap_s - offset_s) * 1_000)
+    let leap_secs = i32::from(datetime.ends_with("60"));
+    let local_ms = millis(pieces.date().to_datetime(pieces.time()?));
+    Some(local_ms + i64::from(leap_secs - offset_secs) * 1_000)
 }
 
 #[cfg(test)]
@@ -56,14 +56,14 @@ mod tests {
     use super::*;
 
     #[test]
-    fn last_day_of_9999_is_read_and_written() {
+    fn last_day_of_year_9999_round_trips() {
         let never = "9999-12-31T23:59:59.000Z";
         assert_eq!(parse_rfc3339(never).map(rfc3339).as_deref(), Some(never));
         assert_eq!(rfc3339(i64::MAX), "9999-12-31T23:59:59.999Z");
     }
 
     #[test]
-    fn only_rfc3339_is_read() {
+    fn parser_accepts_only_rfc3339() {
         for (text, ms) in [
             ("1970-01-01t01:00:00.0019999999999+01:00", Some(1)),
             ("1970-01-01 00:00:60z", Some(60_000)),

@@ -25,7 +25,7 @@ pub enum SpanError {
 }
 
 /// Maximum length of a duration string.
-const TEXT_BYTES: usize = 64;
+const MAX_INPUT_BYTES: usize = 64;
 
 /// Unit suffixes used for formatting, with each unit's length in milliseconds.
 const UNITS: [(&str, u64); 5] =
@@ -50,7 +50,7 @@ impl std::str::FromStr for Span {
 
     fn from_str(text: &str) -> Result<Self, Self::Err> {
         let text = text.trim();
-        if text.is_empty() || text.len() > TEXT_BYTES {
+        if text.is_empty() || text.len() > MAX_INPUT_BYTES {
             return Err(SpanError::Unreadable);
         }
         if text.bytes().all(|b| b.is_ascii_digit() || b == b'.') {
@@ -63,12 +63,12 @@ impl std::str::FromStr for Span {
         let duration = span
             .to_duration(jiff::SpanRelativeTo::days_are_24_hours())
             .map_err(|_| SpanError::Unreadable)?;
-        whole_millis(duration.try_into().map_err(|_| SpanError::Unreadable)?)
+        require_whole_millis(duration.try_into().map_err(|_| SpanError::Unreadable)?)
     }
 }
 
 /// Rejects sub-millisecond precision, because durations are stored in milliseconds.
-fn whole_millis(duration: Duration) -> Result<Span, SpanError> {
+fn require_whole_millis(duration: Duration) -> Result<Span, SpanError> {
     match duration.subsec_nanos() % 1_000_000 {
         0 => Ok(Span(duration)),
         _ => Err(SpanError::Unreadable),
@@ -78,11 +78,11 @@ fn whole_millis(duration: Duration) -> Result<Span, SpanError> {
 impl std::fmt::Display for Span {
     fn fmt(&self, f: &mut std::fmt::Formatter<'_>) -> std::fmt::Result {
         let millis = self.as_millis();
-        let (name, unit) = UNITS
+        let (suffix, unit) = UNITS
             .iter()
             .find(|(_, unit)| millis > 0 && millis.is_multiple_of(*unit))
             .unwrap_or(&("s", 1_000));
-        write!(f, "{}{name}", millis / unit)
+        write!(f, "{}{suffix}", millis / unit)
     }
 }
 
@@ -94,13 +94,13 @@ impl Serialize for Span {
 
 impl<'de> Deserialize<'de> for Span {
     fn deserialize<D: Deserializer<'de>>(deserializer: D) -> Result<Self, D::Error> {
-        deserializer.deserialize_any(Text { bare: None })
+        deserializer.deserialize_any(SpanVisitor { default_unit: None })
     }
 }
 
 /// Deserialises a duration, treating a number without a unit as seconds.
 pub fn seconds<'de, D: Deserializer<'de>>(deserializer: D) -> Result<Span, D::Error> {
-    deserializer.deserialize_any(Text { bare: Some(Duration::from_secs(1)) })
+    deserializer.deserialize_any(SpanVisitor { default_unit: Some(Duration::from_secs(1)) })
 }
 
 /// Like [`seconds`], but for a field that may be absent or null.
@@ -110,25 +110,25 @@ pub fn some_seconds<'de, D: Deserializer<'de>>(deserializer: D) -> Result<Option
     Ok(Option::<Seconds>::deserialize(deserializer)?.map(|Seconds(span)| span))
 }
 
-struct Text {
+struct SpanVisitor {
     /// The unit assumed for a bare number, or `None` if a unit is required.
-    bare: Option<Duration>,
+    default_unit: Option<Duration>,
 }
 
-impl Text {
-    fn number<E: de::Error>(&self, number: f64) -> Result<Span, E> {
-        let unit = self.bare.ok_or(SpanError::NoUnit).map_err(E::custom)?;
+impl SpanVisitor {
+    fn visit_number<E: de::Error>(&self, number: f64) -> Result<Span, E> {
+        let unit = self.default_unit.ok_or(SpanError::NoUnit).map_err(E::custom)?;
         // Reject values such as 5000 and 60000, which were probably meant as milliseconds.
         if number >= 1_000.0 && number % 1_000.0 == 0.0 {
             return Err(E::custom(SpanError::MaybeMillis));
         }
         let duration = Duration::try_from_secs_f64(number * unit.as_secs_f64());
-        let read = duration.map_err(|_| SpanError::Unreadable).and_then(whole_millis);
-        read.map_err(E::custom)
+        let result = duration.map_err(|_| SpanError::Unreadable).and_then(require_whole_millis);
+        result.map_err(E::custom)
     }
 }
 
-impl Visitor<'_> for Text {
+impl Visitor<'_> for SpanVisitor {
     type Value = Span;
 
     fn expecting(&self, f: &mut std::fmt::Formatter<'_>) -> std::fmt::Result {
@@ -137,21 +137,21 @@ impl Visitor<'_> for Text {
 
     fn visit_str<E: de::Error>(self, text: &str) -> Result<Span, E> {
         match (text.parse(), text.trim().parse()) {
-            (Err(SpanError::NoUnit), Ok(number)) if self.bare.is_some() => self.number(number),
-            (read, _) => read.map_err(E::custom),
+            (Err(SpanError::NoUnit), Ok(number)) if self.default_unit.is_some() => self.visit_number(number),
+            (result, _) => result.map_err(E::custom),
         }
     }
 
     fn visit_u64<E: de::Error>(self, number: u64) -> Result<Span, E> {
-        self.number(number as f64)
+        self.visit_number(number as f64)
     }
 
     fn visit_i64<E: de::Error>(self, number: i64) -> Result<Span, E> {
-        self.number(number as f64)
+        self.visit_number(number as f64)
     }
 
     fn visit_f64<E: de::Error>(self, number: f64) -> Result<Span, E> {
-        self.number(number)
+        self.visit_number(number)
     }
 }
 
@@ -161,7 +161,7 @@ mod tests {
     use proptest::prelude::*;
 
     #[test]
-    fn texts_people_write() {
+    fn parses_common_duration_formats() {
         for (text, millis) in [
             ("500ms", 500),
             ("30s", 30_000),
@@ -194,31 +194,33 @@ mod tests {
     }
 
     #[test]
-    fn a_bare_number_means_seconds_only_where_that_is_clear() {
+    fn bare_number_requires_default_unit() {
         #[derive(Debug, serde::Deserialize)]
-        struct Times {
+        struct Durations {
             #[serde(default, deserialize_with = "some_seconds")]
-            clear: Option<Span>,
-            unclear: Option<Span>,
+            #[serde(rename = "clear")]
+unit_optional: Option<Span>,
+            #[serde(rename = "unclear")]
+unit_required: Option<Span>,
         }
         for json in [r#"{"clear":30}"#, r#"{"clear":"30"}"#, r#"{"clear":30.0}"#] {
-            let times: Times = serde_json::from_str(json).expect(json);
-            assert_eq!(times.clear, Some(Span::from_secs(30)), "{json}");
+            let times: Durations = serde_json::from_str(json).expect(json);
+            assert_eq!(times.unit_optional, Some(Span::from_secs(30)), "{json}");
         }
         for json in [r#"{"unclear":30}"#, r#"{"unclear":"30"}"#] {
-            let error = serde_json::from_str::<Times>(json).expect_err(json).to_string();
+            let error = serde_json::from_str::<Durations>(json).expect_err(json).to_string();
             assert!(error.starts_with("must have a unit"), "{error}");
         }
         for json in [r#"{"clear":-1}"#, r#"{"clear":0.0001}"#, r#"{"clear":1e300}"#] {
-            assert!(serde_json::from_str::<Times>(json).is_err(), "{json}");
+            assert!(serde_json::from_str::<Durations>(json).is_err(), "{json}");
         }
-        let times: Times = serde_json::from_str(r#"{"clear":null}"#).expect("null is absent");
-        assert_eq!((times.clear, times.unclear), (None, None));
+        let times: Durations = serde_json::from_str(r#"{"clear":null}"#).expect("null is absent");
+        assert_eq!((times.unit_optional, times.unit_required), (None, None));
     }
 
     proptest! {
         #[test]
-        fn text_and_value_agree(millis in 0u64..1_000_000_000_000) {
+        fn display_and_parse_round_trip(millis in 0u64..1_000_000_000_000) {
             let span = Span::from_millis(millis);
             prop_assert_eq!(span.to_string().parse(), Ok(span));
         }

@@ -64,7 +64,7 @@ pub fn open<'a>(
     envelope: &'a Envelope,
     key: &VerifyingKey,
 ) -> Result<&'a Bytes, EnvelopeError> {
-    if envelope.key_id != Fingerprint::of(key).as_bytes().as_slice() {
+    if envelope.key_id != Fingerprint::from_key(key).as_bytes().as_slice() {
         return Err(EnvelopeError::WrongKey);
     }
     let signature =
@@ -80,8 +80,8 @@ pub fn open_with_any<'a>(
     envelope: &'a Envelope,
     keys: &[VerifyingKey],
 ) -> Result<&'a Bytes, EnvelopeError> {
-    let is_named = |key: &&VerifyingKey| envelope.key_id == Fingerprint::of(key).as_bytes()[..];
-    open(purpose, envelope, keys.iter().find(is_named).ok_or(EnvelopeError::WrongKey)?)
+    let matches_key_id = |key: &&VerifyingKey| envelope.key_id == Fingerprint::from_key(key).as_bytes()[..];
+    open(purpose, envelope, keys.iter().find(matches_key_id).ok_or(EnvelopeError::WrongKey)?)
 }
 
 fn signed_bytes(purpose: Purpose, payload: &[u8]) -> Vec<u8> {
@@ -93,33 +93,33 @@ mod tests {
     use super::*;
 
     #[test]
-    fn only_the_signer_the_purpose_and_the_bytes_together_open_it() {
+    fn open_rejects_wrong_key_purpose_or_payload() {
         let key = SigningKey::from_bytes(&[1; 32]);
-        let other = SigningKey::from_bytes(&[2; 32]);
+        let other_key = SigningKey::from_bytes(&[2; 32]);
         let sealed = seal(Purpose::ResultBatch, Bytes::from_static(b"rows"), &key);
-        let public = key.verifying_key();
+        let public_key = key.verifying_key();
 
-        assert_eq!(open(Purpose::ResultBatch, &sealed, &public).map(|p| &p[..]), Ok(&b"rows"[..]));
+        assert_eq!(open(Purpose::ResultBatch, &sealed, &public_key).map(|p| &p[..]), Ok(&b"rows"[..]));
         assert_eq!(
-            open(Purpose::AssignmentSet, &sealed, &public),
+            open(Purpose::AssignmentSet, &sealed, &public_key),
             Err(EnvelopeError::BadSignature)
         );
         assert_eq!(
-            open(Purpose::ResultBatch, &sealed, &other.verifying_key()),
+            open(Purpose::ResultBatch, &sealed, &other_key.verifying_key()),
             Err(EnvelopeError::WrongKey)
         );
 
         let mut tampered = sealed.clone();
         tampered.payload = Bytes::from_static(b"Rows");
         assert_eq!(
-            open(Purpose::ResultBatch, &tampered, &public),
+            open(Purpose::ResultBatch, &tampered, &public_key),
             Err(EnvelopeError::BadSignature)
         );
 
-        let mut short = sealed;
-        short.signature.truncate(63);
+        let mut truncated = sealed;
+        truncated.signature.truncate(63);
         assert_eq!(
-            open(Purpose::ResultBatch, &short, &public),
+            open(Purpose::ResultBatch, &truncated, &public_key),
             Err(EnvelopeError::SignatureLength)
         );
     }

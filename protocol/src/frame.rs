@@ -1,7 +1,7 @@
 //! Message framing with a four-byte, big-endian length prefix.
 //!
 //! The length is validated before allocating, so a peer cannot force an allocation larger than
-//! [`limits::FRAME_BYTES`].
+//! [`limits::MAX_FRAME_BYTES`].
 
 use crate::limits;
 use bytes::{BufMut, Bytes, BytesMut};
@@ -26,8 +26,8 @@ pub fn length(prefix: [u8; PREFIX_BYTES]) -> Result<usize, FrameError> {
     let length = u32::from_be_bytes(prefix) as usize;
     match length {
         0 => Err(FrameError::Empty),
-        _ if length > limits::FRAME_BYTES => {
-            Err(FrameError::TooLarge { length, limit: limits::FRAME_BYTES })
+        _ if length > limits::MAX_FRAME_BYTES => {
+            Err(FrameError::TooLarge { length, limit: limits::MAX_FRAME_BYTES })
         }
         _ => Ok(length),
     }
@@ -36,8 +36,8 @@ pub fn length(prefix: [u8; PREFIX_BYTES]) -> Result<usize, FrameError> {
 /// Encodes `message` as a frame, including the length prefix.
 pub fn encode(message: &impl Message) -> Result<Bytes, FrameError> {
     let length = message.encoded_len();
-    if length > limits::FRAME_BYTES {
-        return Err(FrameError::TooLarge { length, limit: limits::FRAME_BYTES });
+    if length > limits::MAX_FRAME_BYTES {
+        return Err(FrameError::TooLarge { length, limit: limits::MAX_FRAME_BYTES });
     }
 
     let mut out = BytesMut::with_capacity(PREFIX_BYTES + length);
@@ -58,7 +58,7 @@ mod tests {
     use proptest::prelude::*;
 
     #[test]
-    fn the_length_is_judged_before_the_body() {
+    fn length_rejects_empty_and_oversized_frames() {
         assert_eq!(length([0, 0, 0, 0]), Err(FrameError::Empty));
         assert!(matches!(length([0xff; 4]), Err(FrameError::TooLarge { .. })));
         assert_eq!(length([0, 0, 1, 2]), Ok(258));
@@ -66,7 +66,7 @@ mod tests {
 
     proptest! {
         #[test]
-        fn a_frame_holds_its_message(boot_time_ms: i64, spool_bytes: u64) {
+        fn frame_round_trips(boot_time_ms: i64, spool_bytes: u64) {
             let message = Heartbeat { boot_time_ms, spool_bytes, ..Heartbeat::default() };
             let frame = encode(&message).expect("small");
             let prefix = frame[..PREFIX_BYTES].try_into().expect("four bytes");
@@ -75,7 +75,7 @@ mod tests {
         }
 
         #[test]
-        fn no_bytes_crash_the_decoder(bytes: Vec<u8>) {
+        fn decoding_arbitrary_bytes_never_panics(bytes: Vec<u8>) {
             let _ignored = decode::<ControlFrame>(Bytes::from(bytes));
         }
     }

@@ -17,7 +17,7 @@ const SPKI_PREFIX: [u8; 12] =
     [0x30, 0x2a, 0x30, 0x05, 0x06, 0x03, 0x2b, 0x65, 0x70, 0x03, 0x21, 0x00];
 
 /// Maximum number of keys of each kind that a control plane can have during key rotation.
-pub const KEYS_OF_A_KIND: usize = 4;
+pub const MAX_KEYS_PER_KIND: usize = 4;
 
 /// The SHA-256 hash of a raw ed25519 public key, displayed as 64 hexadecimal digits.
 #[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Hash)]
@@ -38,9 +38,12 @@ pub enum IdentityError {
 }
 
 impl Fingerprint {
-    pub fn of(key: &VerifyingKey) -> Self {
+    pub fn from_key(key: &VerifyingKey) -> Self {
         Self(Sha256::digest(key.as_bytes()).into())
     }
+
+#[deprecated(note = "renamed to `from_key`")]
+pub fn of(key: &VerifyingKey) -> Self { Self::from_key(key) }
 
     /// Creates a fingerprint from its 32 raw bytes.
     pub fn from_bytes(bytes: &[u8]) -> Result<Self, IdentityError> {
@@ -91,7 +94,7 @@ pub fn public_key(bytes: &[u8]) -> Result<VerifyingKey, IdentityError> {
 /// Parses the public keys in a signed statement. Returns `None` if the list is empty, too long or
 /// contains an invalid key.
 pub fn public_keys(raw: &[impl AsRef<[u8]>]) -> Option<Vec<VerifyingKey>> {
-    if !(1..=KEYS_OF_A_KIND).contains(&raw.len()) {
+    if !(1..=MAX_KEYS_PER_KIND).contains(&raw.len()) {
         return None;
     }
     raw.iter().map(|key| public_key(key.as_ref()).ok()).collect()
@@ -110,15 +113,19 @@ pub fn from_spki(spki: &[u8]) -> Result<VerifyingKey, IdentityError> {
 
 /// Returns the fingerprint of the public key corresponding to `key`.
 pub fn fingerprint(key: &SigningKey) -> Fingerprint {
-    Fingerprint::of(&key.verifying_key())
+    Fingerprint::from_key(&key.verifying_key())
 }
+
+// Aliases that keep code written for earlier releases compiling.
+#[doc(hidden)]
+pub use self::{MAX_KEYS_PER_KIND as KEYS_OF_A_KIND};
 
 #[cfg(test)]
 mod tests {
     use super::*;
 
     #[test]
-    fn spki_is_what_another_implementation_writes() {
+    fn spki_matches_reference_encoder() {
         use ed25519_dalek::pkcs8::EncodePublicKey;
         let key = SigningKey::from_bytes(&[7; 32]).verifying_key();
         let der = key.to_public_key_der().expect("encodes");
@@ -127,14 +134,14 @@ mod tests {
     }
 
     #[test]
-    fn a_small_order_key_is_refused() {
+    fn small_order_key_is_rejected() {
         let mut identity_point = [0u8; 32];
         identity_point[0] = 1;
         assert_eq!(public_key(&identity_point), Err(IdentityError::WeakKey));
     }
 
     #[test]
-    fn a_fingerprint_survives_its_text_form() {
+    fn fingerprint_string_round_trips() {
         let id = fingerprint(&SigningKey::from_bytes(&[9; 32]));
         assert_eq!(id.to_string().parse(), Ok(id));
         assert_eq!("zz".parse::<Fingerprint>(), Err(IdentityError::Fingerprint));

@@ -3,27 +3,27 @@
 use std::time::Duration;
 
 /// Maximum size of a link frame, excluding its four-byte length prefix.
-pub const FRAME_BYTES: usize = 1024 * 1024;
+pub const MAX_FRAME_BYTES: usize = 1024 * 1024;
 /// Maximum number of rows in a result batch. A row is typically 80 bytes and at most about 3 KiB.
-pub const BATCH_ROWS: usize = 2_000;
+pub const MAX_BATCH_ROWS: usize = 2_000;
 /// Maximum encoded size of a result batch. On reaching it, the batch is sealed and a new one is
 /// started.
-pub const BATCH_BYTES: usize = 768 * 1024;
+pub const MAX_BATCH_BYTES: usize = 768 * 1024;
 /// Maximum encoded size of one part of an assignment set.
-pub const SET_PART_BYTES: usize = 512 * 1024;
+pub const MAX_SET_PART_BYTES: usize = 512 * 1024;
 /// Maximum number of parts in an assignment set (128 MiB in total).
-pub const SET_PARTS: usize = 256;
+pub const MAX_SET_PARTS: usize = 256;
 /// Maximum number of capabilities in a `Hello` message.
-pub const CAPABILITIES: usize = 64;
+pub const MAX_CAPABILITIES: usize = 64;
 /// Maximum length of a host name, version or capability on the wire.
-pub const SHORT_TEXT_BYTES: usize = 255;
+pub const MAX_SHORT_TEXT_BYTES: usize = 255;
 
 /// Delay between issuing an assignment set and its first slot, which gives the set time to reach
 /// the agent. The previous agent keeps checking in the meantime.
 ///
 /// Monitors with short intervals use a shorter delay, because they would otherwise miss several
 /// slots.
-pub const SET_LEAD: Duration = Duration::from_secs(2);
+pub const ASSIGNMENT_LEAD_TIME: Duration = Duration::from_secs(2);
 /// Minimum check interval.
 pub const INTERVAL_MIN: Duration = Duration::from_secs(1);
 /// Maximum check interval.
@@ -38,92 +38,92 @@ pub const TIMEOUT_MIN: Duration = Duration::from_millis(100);
 /// below the 90 s after which a region is considered to have no data.
 pub const TIMEOUT_MAX: Duration = Duration::from_secs(60);
 /// Time allowed beyond a check's timeout for fetching tokens and running clean-up steps.
-pub const EXTRA_TIME: Duration = Duration::from_secs(10);
+pub const CHECK_GRACE_PERIOD: Duration = Duration::from_secs(10);
 /// Minimum delay before a flow step is repeated.
-pub const REPEAT_MIN: Duration = Duration::from_millis(100);
+pub const MIN_REPEAT_DELAY: Duration = Duration::from_millis(100);
 /// Maximum length of a monitor or channel name.
-pub const NAME_BYTES: usize = 63;
+pub const MAX_NAME_BYTES: usize = 63;
 /// Maximum length of a monitor's title.
-pub const TITLE_CHARS: usize = 120;
+pub const MAX_TITLE_CHARS: usize = 120;
 /// Maximum length of a target (a URL, `host:port` or domain name).
-pub const TARGET_BYTES: usize = 2_048;
+pub const MAX_TARGET_BYTES: usize = 2_048;
 /// Maximum number of regions per monitor.
-pub const REGIONS: usize = 64;
+pub const MAX_REGIONS: usize = 64;
 /// Maximum number of IP addresses that a monitor can specify for its target.
-pub const ADDRESSES: usize = 16;
+pub const MAX_ADDRESSES: usize = 16;
 /// Maximum number of redirects followed by a check.
-pub const REDIRECTS: u8 = 10;
+pub const MAX_REDIRECTS: u8 = 10;
 /// Maximum number of headers per monitor.
-pub const HEADERS: usize = 64;
+pub const MAX_HEADERS: usize = 64;
 /// Maximum combined size of a monitor's headers.
-pub const HEADER_BYTES: usize = 16 * 1024;
+pub const MAX_HEADER_BYTES: usize = 16 * 1024;
 /// Maximum size of a monitor's request body.
-pub const REQUEST_BODY_BYTES: usize = 64 * 1024;
+pub const MAX_REQUEST_BODY_BYTES: usize = 64 * 1024;
 /// Maximum length of a monitor's user name, password or token.
-pub const CREDENTIAL_BYTES: usize = 4 * 1024;
+pub const MAX_CREDENTIAL_BYTES: usize = 4 * 1024;
 /// Maximum length of a proxy user name or password (RFC 1929).
-pub const PROXY_CREDENTIAL_BYTES: usize = 255;
+pub const MAX_PROXY_CREDENTIAL_BYTES: usize = 255;
 /// Number of response body bytes read by default. Longer bodies are truncated.
-pub const RESPONSE_BODY_BYTES: usize = 1024 * 1024;
+pub const DEFAULT_BODY_LIMIT: usize = 1024 * 1024;
 /// Maximum value of `http.body_limit`.
-pub const LARGE_BODY_BYTES: usize = 16 * 1024 * 1024;
+pub const MAX_BODY_LIMIT: usize = 16 * 1024 * 1024;
 /// Multiplier applied to the JSON value and evaluation step limits when a monitor raises
 /// `http.body_limit`.
 pub const LARGE_BODY_FACTOR: u64 = 10;
 /// Maximum length of a regular expression or substring in `expect`.
-pub const PATTERN_BYTES: usize = 1_024;
+pub const MAX_PATTERN_BYTES: usize = 1_024;
 /// Maximum number of regular expressions per monitor.
-pub const PATTERNS: usize = 64;
+pub const MAX_PATTERNS: usize = 64;
 /// Maximum combined source length of a monitor's regular expressions.
-pub const PATTERNS_BYTES: usize = 4 * 1024;
+pub const MAX_TOTAL_PATTERN_BYTES: usize = 4 * 1024;
 /// Maximum combined compiled size of a monitor's regular expressions. Each expression is kept in
 /// three forms.
-pub const PATTERNS_COMPILED_BYTES: usize = 1024 * 1024;
+pub const MAX_TOTAL_COMPILED_PATTERN_BYTES: usize = 1024 * 1024;
 /// Maximum size of the response sample stored with a failed result.
-pub const SAMPLE_BYTES: usize = 1_024;
+pub const MAX_SAMPLE_BYTES: usize = 1_024;
 /// Maximum size of a body preview, chosen so that the previews of all steps in a flow fit in one
 /// frame.
-pub const PREVIEW_BYTES: usize = 32 * 1024;
+pub const MAX_PREVIEW_BYTES: usize = 32 * 1024;
 /// Maximum number of response headers stored with a failed result.
-pub const ANSWER_HEADERS: usize = 32;
+pub const MAX_STORED_HEADERS: usize = 32;
 /// Maximum combined size of the response header names and values stored with a failed result.
-pub const ANSWER_HEADERS_BYTES: usize = 2 * 1024;
+pub const MAX_STORED_HEADER_BYTES: usize = 2 * 1024;
 /// Maximum length of a result's message.
-pub const MESSAGE_BYTES: usize = 512;
+pub const MAX_MESSAGE_BYTES: usize = 512;
 /// Maximum number of labels per monitor. Also limits the channels that a monitor notifies.
-pub const LABELS: usize = 32;
+pub const MAX_LABELS: usize = 32;
 /// Maximum value of `fail_after` and `recover_after`.
 pub const STREAK_MAX: u32 = 100;
 /// Maximum number of monitors that a monitor can depend on.
-pub const PARENTS: usize = 16;
+pub const MAX_DEPENDENCIES: usize = 16;
 /// Maximum value of `flap.changes`, the number of times an incident must open or resolve to be
 /// considered flapping.
-pub const FLAP_CHANGES: u32 = 32;
+pub const MAX_FLAP_CHANGES: u32 = 32;
 /// Minimum window for flap detection.
-pub const FLAP_WITHIN_MIN: Duration = Duration::from_secs(60);
+pub const MIN_FLAP_WINDOW: Duration = Duration::from_secs(60);
 /// Delay between confirmation checks in a round. It is measured from the previous check's response,
 /// or from its start if there was no response.
-pub const BURST_SPACING: Duration = Duration::from_secs(1);
+pub const CONFIRMATION_SPACING: Duration = Duration::from_secs(1);
 /// Maximum lifetime of a request for confirmation checks. Later results would be useless, because
 /// results more than ten minutes old do not affect incidents.
-pub const BURST_LIFE: Duration = Duration::from_secs(600);
+pub const MAX_CONFIRMATION_TTL: Duration = Duration::from_secs(600);
 /// Maximum number of hops in a traceroute.
-pub const TRACE_HOPS: u8 = 30;
+pub const MAX_TRACE_HOPS: u8 = 30;
 /// Time to wait for traceroute replies. Notifications wait 5 s for related failures, so the
 /// traceroute finishes in time to be included.
-pub const TRACE_WAIT: Duration = Duration::from_secs(2);
+pub const TRACEROUTE_TIMEOUT: Duration = Duration::from_secs(2);
 /// Maximum number of expected status ranges.
-pub const STATUS_RANGES: usize = 32;
+pub const MAX_STATUS_RANGES: usize = 32;
 /// Maximum number of DNS answers stored with a result.
-pub const DETAIL_ANSWERS: usize = 32;
+pub const MAX_STORED_DNS_ANSWERS: usize = 32;
 /// Maximum length of a string in a result's details.
-pub const DETAIL_TEXT_BYTES: usize = 255;
+pub const MAX_DETAIL_TEXT_BYTES: usize = 255;
 /// Maximum encoded size of a result's details.
-pub const DETAILS_BYTES: usize = 16 * 1024;
+pub const MAX_DETAILS_BYTES: usize = 16 * 1024;
 /// Maximum size of a result's failure details, encoded as JSON.
 pub const FAILURE_DETAILS_BYTES: usize = 2 * 1024;
 /// Maximum number of ICMP echo requests per check.
-pub const PACKETS: u8 = 100;
+pub const MAX_PACKETS: u8 = 100;
 /// Minimum delay between ICMP echo requests.
 pub const SPACING_MIN: Duration = Duration::from_millis(10);
 /// Maximum delay between ICMP echo requests.
@@ -133,54 +133,58 @@ pub const PAYLOAD_MIN: u16 = 16;
 /// Maximum ICMP echo payload in bytes, which still fits in an Ethernet frame.
 pub const PAYLOAD_MAX: u16 = 1_472;
 /// Maximum number of assertions per monitor.
-pub const ASSERTIONS: usize = 16;
+pub const MAX_ASSERTIONS: usize = 16;
 /// Maximum source length of an assertion.
-pub const ASSERTION_BYTES: usize = 1_024;
+pub const MAX_ASSERTION_BYTES: usize = 1_024;
 /// Maximum number of nodes (names, values, operators and calls) in an assertion.
-pub const ASSERTION_NODES: usize = 256;
+pub const MAX_ASSERTION_NODES: usize = 256;
 /// Maximum depth of an assertion's syntax tree. Each operator in a chain such as `a + b + c` adds a
 /// level.
-pub const ASSERTION_DEPTH: usize = 48;
+pub const MAX_ASSERTION_DEPTH: usize = 48;
 /// Maximum nesting of brackets and conditionals in an assertion's source.
-pub const ASSERTION_NESTING: u16 = 32;
+pub const MAX_ASSERTION_NESTING: u16 = 32;
 /// Maximum nesting of loops such as `all`, `exists` and `map`.
-pub const ASSERTION_LOOPS: usize = 2;
+pub const MAX_ASSERTION_LOOPS: usize = 2;
 /// Evaluation step budget per response, shared by all of a monitor's assertions. The slowest
 /// expressions measured exhaust it in 40 ms of CPU time.
-pub const ASSERTION_STEPS: u64 = 500_000;
+pub const MAX_ASSERTION_STEPS: u64 = 500_000;
 /// Stack size for the assertion parser. Unoptimised builds need up to 200 KiB per level of
 /// [`MAX_ASSERTION_NESTING`].
 pub const ASSERTION_STACK_BYTES: usize = 32 * 1024 * 1024;
 /// Maximum number of values in a JSON body that assertions can read.
-pub const JSON_VALUES: usize = 100_000;
+pub const MAX_JSON_VALUES: usize = 100_000;
 /// Maximum size of a schema as compact JSON. Large public APIs need up to 18 KB per operation.
-pub const SCHEMA_BYTES: usize = 64 * 1024;
+pub const MAX_SCHEMA_BYTES: usize = 64 * 1024;
 /// Schema validation step budget per response. Applying one subschema to one value costs about
 /// three steps.
-pub const SCHEMA_STEPS: u64 = 1_000_000;
+pub const MAX_SCHEMA_STEPS: u64 = 1_000_000;
 /// Maximum nesting of subschemas when validating a response.
-pub const SCHEMA_DEPTH: usize = 256;
+pub const MAX_SCHEMA_DEPTH: usize = 256;
 /// Maximum number of custom measurements per monitor.
-pub const MEASUREMENTS: usize = 8;
+pub const MAX_MEASUREMENTS: usize = 8;
 /// Maximum number of DNS response codes, answers or authority records that a monitor can expect.
-pub const DNS_EXPECTED: usize = 32;
+pub const MAX_DNS_EXPECTATIONS: usize = 32;
 /// Maximum length of an expected DNS record's data.
-pub const DNS_DATA_BYTES: usize = 4_096;
+pub const MAX_DNS_DATA_BYTES: usize = 4_096;
 /// Maximum TTL of a DNS record in seconds (RFC 2181, section 8).
-pub const DNS_TTL_S: u64 = 2_147_483_647;
+pub const MAX_DNS_TTL_SECS: u64 = 2_147_483_647;
 /// Maximum size of a PEM-encoded certificate bundle or key.
-pub const PEM_BYTES: usize = 64 * 1024;
+pub const MAX_PEM_BYTES: usize = 64 * 1024;
 /// Maximum number of certificates in a PEM bundle.
-pub const PEM_CERTIFICATES: usize = 64;
+pub const MAX_PEM_CERTIFICATES: usize = 64;
 /// Maximum number of pinned certificate fingerprints per monitor.
-pub const PINS: usize = 8;
+pub const MAX_PINS: usize = 8;
 /// Maximum length of a host name (RFC 1035, section 2.3.4).
-pub const HOST_BYTES: usize = 253;
+pub const MAX_HOST_BYTES: usize = 253;
 /// Maximum number of protocols offered through ALPN.
-pub const ALPN_PROTOCOLS: usize = 8;
+pub const MAX_ALPN_PROTOCOLS: usize = 8;
 /// Maximum length of an ALPN protocol name (RFC 7301).
-pub const ALPN_BYTES: usize = 255;
+pub const MAX_ALPN_BYTES: usize = 255;
 /// Maximum number of steps in a TCP check.
-pub const TCP_STEPS: usize = 16;
+pub const MAX_TCP_STEPS: usize = 16;
 /// Maximum number of bytes sent by a single step.
-pub const SEND_BYTES: usize = 4 * 1024;
+pub const MAX_SEND_BYTES: usize = 4 * 1024;
+
+// Aliases that keep code written for earlier releases compiling.
+#[doc(hidden)]
+pub use self::{MAX_FRAME_BYTES as FRAME_BYTES, MAX_BATCH_ROWS as BATCH_ROWS, MAX_BATCH_BYTES as BATCH_BYTES, MAX_SET_PART_BYTES as SET_PART_BYTES, MAX_SET_PARTS as SET_PARTS, MAX_CAPABILITIES as CAPABILITIES, MAX_SHORT_TEXT_BYTES as SHORT_TEXT_BYTES, ASSIGNMENT_LEAD_TIME as SET_LEAD, CHECK_GRACE_PERIOD as EXTRA_TIME, MIN_REPEAT_DELAY as REPEAT_MIN, MAX_NAME_BYTES as NAME_BYTES, MAX_TITLE_CHARS as TITLE_CHARS, MAX_TARGET_BYTES as TARGET_BYTES, MAX_REGIONS as REGIONS, MAX_ADDRESSES as ADDRESSES, MAX_REDIRECTS as REDIRECTS, MAX_HEADERS as HEADERS, MAX_HEADER_BYTES as HEADER_BYTES, MAX_REQUEST_BODY_BYTES as REQUEST_BODY_BYTES, MAX_CREDENTIAL_BYTES as CREDENTIAL_BYTES, MAX_PROXY_CREDENTIAL_BYTES as PROXY_CREDENTIAL_BYTES, DEFAULT_BODY_LIMIT as RESPONSE_BODY_BYTES, MAX_BODY_LIMIT as LARGE_BODY_BYTES, MAX_PATTERN_BYTES as PATTERN_BYTES, MAX_PATTERNS as PATTERNS, MAX_TOTAL_PATTERN_BYTES as PATTERNS_BYTES, MAX_TOTAL_COMPILED_PATTERN_BYTES as PATTERNS_COMPILED_BYTES, MAX_SAMPLE_BYTES as SAMPLE_BYTES, MAX_PREVIEW_BYTES as PREVIEW_BYTES, MAX_STORED_HEADERS as ANSWER_HEADERS, MAX_STORED_HEADER_BYTES as ANSWER_HEADERS_BYTES, MAX_MESSAGE_BYTES as MESSAGE_BYTES, MAX_LABELS as LABELS, MAX_DEPENDENCIES as PARENTS, MAX_FLAP_CHANGES as FLAP_CHANGES, MIN_FLAP_WINDOW as FLAP_WITHIN_MIN, CONFIRMATION_SPACING as BURST_SPACING, MAX_CONFIRMATION_TTL as BURST_LIFE, MAX_TRACE_HOPS as TRACE_HOPS, TRACEROUTE_TIMEOUT as TRACE_WAIT, MAX_STATUS_RANGES as STATUS_RANGES, MAX_STORED_DNS_ANSWERS as DETAIL_ANSWERS, MAX_DETAIL_TEXT_BYTES as DETAIL_TEXT_BYTES, MAX_DETAILS_BYTES as DETAILS_BYTES, MAX_PACKETS as PACKETS, MAX_ASSERTIONS as ASSERTIONS, MAX_ASSERTION_BYTES as ASSERTION_BYTES, MAX_ASSERTION_NODES as ASSERTION_NODES, MAX_ASSERTION_DEPTH as ASSERTION_DEPTH, MAX_ASSERTION_NESTING as ASSERTION_NESTING, MAX_ASSERTION_LOOPS as ASSERTION_LOOPS, MAX_ASSERTION_STEPS as ASSERTION_STEPS, MAX_JSON_VALUES as JSON_VALUES, MAX_SCHEMA_BYTES as SCHEMA_BYTES, MAX_SCHEMA_STEPS as SCHEMA_STEPS, MAX_SCHEMA_DEPTH as SCHEMA_DEPTH, MAX_MEASUREMENTS as MEASUREMENTS, MAX_DNS_EXPECTATIONS as DNS_EXPECTED, MAX_DNS_DATA_BYTES as DNS_DATA_BYTES, MAX_DNS_TTL_SECS as DNS_TTL_S, MAX_PEM_BYTES as PEM_BYTES, MAX_PEM_CERTIFICATES as PEM_CERTIFICATES, MAX_PINS as PINS, MAX_HOST_BYTES as HOST_BYTES, MAX_ALPN_PROTOCOLS as ALPN_PROTOCOLS, MAX_ALPN_BYTES as ALPN_BYTES, MAX_TCP_STEPS as TCP_STEPS, MAX_SEND_BYTES as SEND_BYTES};

@@ -1,7 +1,7 @@
 //! Names of monitors, regions, channels and routes.
 
-use crate::json::Texts;
-use crate::limits::NAME_BYTES;
+use crate::json::MapStrings;
+use crate::limits::MAX_NAME_BYTES;
 use serde::de::{Deserialize, Deserializer};
 
 /// The error message for an invalid name.
@@ -11,7 +11,7 @@ pub const NAME_RULE: &str = "must be 1 to 63 letters, digits and hyphens, such a
 /// hyphens.
 pub fn is_slug(text: &str) -> bool {
     !text.is_empty()
-        && text.len() <= NAME_BYTES
+        && text.len() <= MAX_NAME_BYTES
         && text.bytes().all(|b| b.is_ascii_lowercase() || b.is_ascii_digit() || b == b'-')
         && !text.starts_with('-')
         && !text.ends_with('-')
@@ -24,8 +24,8 @@ pub fn to_slug(text: String) -> String {
         return text;
     }
     let lower = text.to_ascii_lowercase();
-    let is_gap = |c: char| c.is_whitespace() || "-_.".contains(c);
-    let words: Vec<&str> = lower.split(is_gap).filter(|word| !word.is_empty()).collect();
+    let is_separator = |c: char| c.is_whitespace() || "-_.".contains(c);
+    let words: Vec<&str> = lower.split(is_separator).filter(|word| !word.is_empty()).collect();
     let slug = words.join("-");
     if is_slug(&slug) { slug } else { text.trim().to_owned() }
 }
@@ -33,7 +33,7 @@ pub fn to_slug(text: String) -> String {
 /// Deserialises a name or list of names, applying [`to_slug`] to each.
 pub fn slugs<'de, T, D>(deserializer: D) -> Result<T, D::Error>
 where
-    T: Texts + Deserialize<'de>,
+    T: MapStrings + Deserialize<'de>,
     D: Deserializer<'de>,
 {
     T::deserialize(deserializer).map(|names| names.each(to_slug))
@@ -44,8 +44,8 @@ mod tests {
     use super::*;
 
     #[test]
-    fn names_people_write_become_slugs() {
-        for (written, slug) in [
+    fn to_slug_normalises_names() {
+        for (input, slug) in [
             ("shop", "shop"),
             ("a--b", "a--b"),
             (" My Website ", "my-website"),
@@ -58,7 +58,7 @@ mod tests {
             ("", ""),
             ("...", "..."),
         ] {
-            assert_eq!(to_slug(written.to_owned()), slug, "{written}");
+            assert_eq!(to_slug(input.to_owned()), slug, "{input}");
         }
     }
 }

@@ -17,7 +17,7 @@ use std::time::Duration;
 
 pub use crate::legacy::node_of;
 pub use details::{Details, DnsFacts, FailedAddress, HttpFacts, IcmpFacts, TlsFacts};
-pub use headers::AnswerHeader;
+pub use headers::{ResponseHeader, AnswerHeader};
 pub use measurements::Measurements;
 pub use node::with_node;
 pub use steps::StepResult;
@@ -134,15 +134,15 @@ impl Reason {
             return reason.word.to_owned();
         }
         match serde_json::to_value(self) {
-            Ok(serde_json::Value::String(word)) => word,
+            Ok(serde_json::Value::String(name)) => name,
             _ => String::new(),
         }
     }
 
     /// Parses a reason from its string form. Returns `None` if it is unknown to this version.
-    pub fn parse(word: &str) -> Option<Self> {
-        let shared = serde_json::from_value(serde_json::Value::String(word.to_owned())).ok();
-        shared.or_else(|| ReasonInfo::find(word).map(Self::Of))
+    pub fn parse(name: &str) -> Option<Self> {
+        let common_reason = serde_json::from_value(serde_json::Value::String(name.to_owned())).ok();
+        common_reason.or_else(|| ReasonInfo::find(name).map(Self::Of))
     }
 }
 
@@ -238,7 +238,7 @@ impl Observation {
     }
 
     /// Creates an observation with only an outcome, reason and message.
-    pub fn bare(outcome: Outcome, reason: Option<Reason>, message: impl Into<String>) -> Self {
+    pub fn new(outcome: Outcome, reason: Option<Reason>, message: impl Into<String>) -> Self {
         Self {
             outcome,
             reason,
@@ -255,4 +255,7 @@ impl Observation {
             preview: None,
         }
     }
+
+#[deprecated(note = "renamed to `new`")]
+pub fn bare(outcome: Outcome, reason: Option<Reason>, message: impl Into<String>) -> Self { Self::new(outcome, reason, message) }
 }

@@ -8,7 +8,7 @@
 
 mod name;
 
-pub(crate) use name::shown;
+pub(crate) use name::redact_path;
 
 use serde::{Deserialize, Serialize};
 
@@ -25,7 +25,7 @@ pub struct FieldProblem {
 impl FieldProblem {
     /// Creates an error for `field`, redacting any part of the path that could be a secret.
     pub fn new(field: impl AsRef<str>, rule: impl Into<String>) -> Self {
-        Self { field: shown(field.as_ref()), rule: rule.into() }
+        Self { field: redact_path(field.as_ref()), rule: rule.into() }
     }
 }
 

@@ -18,7 +18,7 @@ use toml::{Table, Value};
 pub const ENV_PREFIX: &str = "HYPERVERGE_";
 /// Variables that have the prefix but are not settings: the configuration file's path, and options
 /// for a CLI on the same host.
-const ENV_OTHERS: [&str; 5] = [
+const IGNORED_ENV_VARS: [&str; 5] = [
     "HYPERVERGE_CONFIG",
     "HYPERVERGE_URL",
     "HYPERVERGE_TOKEN",
@@ -26,12 +26,12 @@ const ENV_OTHERS: [&str; 5] = [
     "HYPERVERGE_CA_FILE",
 ];
 /// Prefix of the variables that test suites pass to the processes they start.
-const ENV_TESTS: &str = "HYPERVERGE_TEST_";
+const TEST_ENV_PREFIX: &str = "HYPERVERGE_TEST_";
 /// Prefix of the variables for the backup passphrase, which is not a setting.
-const ENV_BACKUP: &str = "HYPERVERGE_BACKUP_";
+const BACKUP_ENV_PREFIX: &str = "HYPERVERGE_BACKUP_";
 /// Prefix of the variables that `hyperverge one-host` forwards to its agent. A separate prefix is
 /// needed because the agent and the control plane share some setting names.
-pub const ENV_OWN_AGENT: &str = "HYPERVERGE_AGENT_";
+pub const AGENT_ENV_PREFIX: &str = "HYPERVERGE_AGENT_";
 
 /// An error loading settings.
 #[derive(Debug, Clone, PartialEq, Eq, thiserror::Error)]
@@ -72,8 +72,8 @@ impl Override {
     /// Converts an environment variable to an override. For example, `HYPERVERGE_DATABASE__URL`
     /// sets `database.url`. Returns `None` if the variable is not a setting.
     pub fn from_env(name: &str, text: &str) -> Option<Self> {
-        let others = [ENV_TESTS, ENV_BACKUP, ENV_OWN_AGENT];
-        if ENV_OTHERS.contains(&name) || others.iter().any(|prefix| name.starts_with(prefix)) {
+        let ignored_prefixes = [TEST_ENV_PREFIX, BACKUP_ENV_PREFIX, AGENT_ENV_PREFIX];
+        if IGNORED_ENV_VARS.contains(&name) || ignored_prefixes.iter().any(|prefix| name.starts_with(prefix)) {
             return None;
         }
         let key = name.strip_prefix(ENV_PREFIX)?.to_ascii_lowercase().replace("__", ".");
@@ -88,7 +88,7 @@ pub fn layered<T>(file: Option<&str>, overrides: &[Override]) -> Result<T, Setti
 where
     T: Serialize + DeserializeOwned + Default,
 {
-    let Layered { settings, mut problems } = lay("configuration file", file, overrides);
+    let Layered { settings, mut problems } = merge_layers("configuration file", file, overrides);
     match problems.len() {
         0 => Ok(settings),
         1 => Err(problems.remove(0)),
@@ -98,15 +98,15 @@ where
 
 /// Like [`layered`], but returns the settings together with all errors. `file_name` identifies the
 /// file in error messages.
-pub fn lay<T>(file_name: &str, file: Option<&str>, overrides: &[Override]) -> Layered<T>
+pub fn merge_layers<T>(file_name: &str, file: Option<&str>, overrides: &[Override]) -> Layered<T>
 where
     T: Serialize + DeserializeOwned + Default,
 {
     let defaults = Table::try_from(T::default()).unwrap_or_default();
     let mut layers = Layers {
-        known: dotted_keys(&defaults),
+        known_keys: dotted_keys(&defaults),
         merged: defaults.clone(),
-        places: BTreeMap::new(),
+        sources: BTreeMap::new(),
         problems: Vec::new(),
     };
 
@@ -114,60 +114,60 @@ where
     match text.parse::<Table>() {
         Ok(table) => layers.add_file(file_name, &table),
         Err(error) => {
-            let before = text.get(..error.span().map_or(0, |span| span.start));
+            let text_before_error = text.get(..error.span().map_or(0, |span| span.start));
             layers.problems.push(SettingsError::Syntax {
                 file_name: file_name.to_owned(),
-                line: before.unwrap_or_default().matches('\n').count() + 1,
+                line: text_before_error.unwrap_or_default().matches('\n').count() + 1,
                 rule: error.message().to_owned(),
             });
         }
     }
 
-    for over in overrides {
-        layers.add(&over.key, &over.source_name, |old| read_as(old, &over.text));
+    for setting in overrides {
+        layers.set(&setting.key, &setting.source_name, |current| parse_as_type_of(current, &setting.text));
     }
     layers.finish(&defaults)
 }
 
 struct Layers {
-    known: Vec<String>,
+    known_keys: Vec<String>,
     merged: Table,
     /// The name of the source that set each key.
-    places: BTreeMap<String, String>,
+    sources: BTreeMap<String, String>,
     problems: Vec<SettingsError>,
 }
 
 impl Layers {
     fn add_file(&mut self, file_name: &str, table: &Table) {
         for key in dotted_keys(table) {
-            let Some(value) = at(table, &key) else { continue };
-            self.add(&key, file_name, |old| match old.type_str() == value.type_str() {
+            let Some(value) = lookup(table, &key) else { continue };
+            self.set(&key, file_name, |current| match current.type_str() == value.type_str() {
                 true => Ok(value.clone()),
-                false => Err(rule_of_type(old)),
+                false => Err(type_error_message(current)),
             });
         }
     }
 
     /// Sets `key` to the result of `parse`, which receives the current value in order to determine
     /// the expected type.
-    fn add(
+    fn set(
         &mut self,
         key: &str,
-        place: &str,
-        read: impl FnOnce(&Value) -> Result<Value, &'static str>,
+        source_name: &str,
+        parse: impl FnOnce(&Value) -> Result<Value, &'static str>,
     ) {
-        if let Err(unknown) = require_known(key, &self.known, place) {
-            return self.problems.push(unknown);
+        if let Err(error) = require_known(key, &self.known_keys, source_name) {
+            return self.problems.push(error);
         }
 
-        let Some(old) = at_mut(&mut self.merged, key) else { return };
-        match read(old) {
+        let Some(current) = lookup_mut(&mut self.merged, key) else { return };
+        match parse(current) {
             Ok(value) => {
-                *old = value;
-                self.places.insert(key.to_owned(), place.to_owned());
+                *current = value;
+                self.sources.insert(key.to_owned(), source_name.to_owned());
             }
-            Err(rule) => {
-                self.problems.push(SettingsError::Value(format!("{place}: {key} {rule}")));
+            Err(message) => {
+                self.problems.push(SettingsError::Value(format!("{source_name}: {key} {message}")));
             }
         }
     }
@@ -175,14 +175,14 @@ impl Layers {
     /// Deserialises the merged settings. Each value is first tried in isolation, so that errors can
     /// be attributed to a key.
     fn finish<T: DeserializeOwned + Default>(mut self, defaults: &Table) -> Layered<T> {
-        for (key, place) in &self.places {
-            let Some(value) = at_mut(&mut self.merged, key) else { continue };
-            let mut alone = defaults.clone();
-            let Some(default) = at_mut(&mut alone, key) else { continue };
+        for (key, source_name) in &self.sources {
+            let Some(value) = lookup_mut(&mut self.merged, key) else { continue };
+            let mut isolated = defaults.clone();
+            let Some(default) = lookup_mut(&mut isolated, key) else { continue };
             let default = std::mem::replace(default, value.clone());
-            if let Err(error) = Value::Table(alone).try_into::<T>() {
-                let rule = error.message();
-                self.problems.push(SettingsError::Value(format!("{place}: {key} {rule}")));
+            if let Err(error) = Value::Table(isolated).try_into::<T>() {
+                let message = error.message();
+                self.problems.push(SettingsError::Value(format!("{source_name}: {key} {message}")));
                 *value = default;
             }
         }
@@ -196,31 +196,31 @@ impl Layers {
 }
 
 /// Looks up a value by its dotted key.
-fn at<'a>(table: &'a Table, key: &str) -> Option<&'a Value> {
+fn lookup<'a>(table: &'a Table, key: &str) -> Option<&'a Value> {
     match key.split_once('.') {
         None => table.get(key),
-        Some((section, rest)) => at(table.get(section)?.as_table()?, rest),
+        Some((section, rest)) => lookup(table.get(section)?.as_table()?, rest),
     }
 }
 
-fn at_mut<'a>(table: &'a mut Table, key: &str) -> Option<&'a mut Value> {
+fn lookup_mut<'a>(table: &'a mut Table, key: &str) -> Option<&'a mut Value> {
     match key.split_once('.') {
         None => table.get_mut(key),
-        Some((section, rest)) => at_mut(table.get_mut(section)?.as_table_mut()?, rest),
+        Some((section, rest)) => lookup_mut(table.get_mut(section)?.as_table_mut()?, rest),
     }
 }
 
 fn require_known(key: &str, known: &[String], source_name: &str) -> Result<(), SettingsError> {
-    if known.iter().any(|k| k == key) {
+    if known.iter().any(|candidate| candidate == key) {
         return Ok(());
     }
 
     let nearest = known
         .iter()
-        .map(|k| (strsim::damerau_levenshtein(k, key), k))
+        .map(|candidate| (strsim::damerau_levenshtein(candidate, key), candidate))
         .min()
-        .filter(|(distance, k)| *distance <= 2 + k.len() / 4)
-        .map(|(_, k)| k.clone());
+        .filter(|(distance, candidate)| *distance <= 2 + candidate.len() / 4)
+        .map(|(_, candidate)| candidate.clone());
     Err(SettingsError::UnknownKey {
         source_name: source_name.to_owned(),
         key: key.to_owned(),
@@ -233,7 +233,7 @@ fn dotted_keys(table: &Table) -> Vec<String> {
     for (name, value) in table {
         match value {
             Value::Table(inner) => {
-                keys.extend(dotted_keys(inner).into_iter().map(|k| format!("{name}.{k}")))
+                keys.extend(dotted_keys(inner).into_iter().map(|key| format!("{name}.{key}")))
             }
             _ => keys.push(name.clone()),
         }
@@ -241,7 +241,7 @@ fn dotted_keys(table: &Table) -> Vec<String> {
     keys
 }
 
-fn rule_of_type(value: &Value) -> &'static str {
+fn type_error_message(value: &Value) -> &'static str {
     match value {
         Value::Integer(_) => "must be a whole number",
         Value::Boolean(_) => "must be true or false",
@@ -252,18 +252,22 @@ fn rule_of_type(value: &Value) -> &'static str {
 }
 
 /// Parses `text` as the same type as `default`. Lists are comma-separated.
-fn read_as(default: &Value, text: &str) -> Result<Value, &'static str> {
-    let rule = rule_of_type(default);
+fn parse_as_type_of(default: &Value, text: &str) -> Result<Value, &'static str> {
+    let message = type_error_message(default);
     Ok(match default {
-        Value::Integer(_) => Value::Integer(text.trim().parse().map_err(|_| rule)?),
-        Value::Boolean(_) => Value::Boolean(text.trim().parse().map_err(|_| rule)?),
+        Value::Integer(_) => Value::Integer(text.trim().parse().map_err(|_| message)?),
+        Value::Boolean(_) => Value::Boolean(text.trim().parse().map_err(|_| message)?),
         Value::Array(_) => {
-            let words = text.split(',').map(str::trim).filter(|word| !word.is_empty());
-            Value::Array(words.map(Value::from).collect())
+            let items = text.split(',').map(str::trim).filter(|item| !item.is_empty());
+            Value::Array(items.map(Value::from).collect())
         }
         _ => Value::String(text.to_owned()),
     })
 }
+
+// Aliases that keep code written for earlier releases compiling.
+#[doc(hidden)]
+pub use self::{AGENT_ENV_PREFIX as ENV_OWN_AGENT, merge_layers as lay};
 
 #[cfg(test)]
 mod tests {
@@ -291,7 +295,7 @@ mod tests {
     }
 
     #[test]
-    fn the_environment_wins_over_the_file_and_the_file_over_defaults() {
+    fn env_overrides_file_and_file_overrides_defaults() {
         let env: Vec<_> = [
             ("HYPERVERGE_SERVER__WORKERS", "9"),
             ("HYPERVERGE_SERVER__ALLOW", "a, b"),
@@ -311,7 +315,7 @@ mod tests {
     }
 
     #[test]
-    fn an_unknown_key_names_the_nearest() {
+    fn unknown_key_suggests_closest_match() {
         let error = layered::<Settings>(Some("[server]\nlisen = \"x\""), &[]).expect_err("unknown");
         assert_eq!(
             error.to_string(),
@@ -322,8 +326,8 @@ mod tests {
         assert_eq!(Override::from_env("HYPERVERGE_BACKUP_PASSPHRASE", "x"), None);
         assert_eq!(Override::from_env("HYPERVERGE_TOKEN", "x"), None);
 
-        let over = Override::from_env("HYPERVERGE_STATE_DRI", "x").expect("ours");
-        let error = layered::<Settings>(None, &[over]).expect_err("unknown");
+        let env_override = Override::from_env("HYPERVERGE_STATE_DRI", "x").expect("ours");
+        let error = layered::<Settings>(None, &[env_override]).expect_err("unknown");
         assert!(
             error.to_string().contains(
                 "HYPERVERGE_STATE_DRI: unknown key `state_dri`; did you mean `state_dir`?"
@@ -332,50 +336,50 @@ mod tests {
     }
 
     #[test]
-    fn a_wrong_type_names_its_key() {
-        let over = Override::from_env("HYPERVERGE_SERVER__WORKERS", "many").expect("ours");
-        let error = layered::<Settings>(None, &[over]).expect_err("not a number");
+    fn type_error_identifies_key() {
+        let env_override = Override::from_env("HYPERVERGE_SERVER__WORKERS", "many").expect("ours");
+        let error = layered::<Settings>(None, &[env_override]).expect_err("not a number");
         assert!(error.to_string().contains("server.workers must be a whole number"), "{error}");
 
-        for (file, rule) in [
+        for (file, expected) in [
             ("[server]\nworkers = \"two\"", "server.workers must be a whole number"),
             ("[server]\nlisten = 4", "server.listen must be text in quotes"),
             ("[server]\nallow = \"x\"", "server.allow must be a list"),
         ] {
             let error = layered::<Settings>(Some(file), &[]).expect_err("a wrong type").to_string();
-            assert!(error.contains(rule), "{error}");
+            assert!(error.contains(expected), "{error}");
         }
 
-        let broken = "[server]\nlisten = \"hunter2";
-        let error = layered::<Settings>(Some(broken), &[]).expect_err("no TOML").to_string();
+        let invalid_toml = "[server]\nlisten = \"hunter2";
+        let error = layered::<Settings>(Some(invalid_toml), &[]).expect_err("no TOML").to_string();
         assert!(error.starts_with("configuration file: line 2 is not valid TOML: "), "{error}");
         assert!(!error.contains("hunter2"), "{error}");
     }
 
     #[test]
-    fn every_error_is_named_at_once_and_its_key_keeps_the_default() {
+    fn all_errors_are_reported_and_defaults_kept() {
         let file = "[server]\nworkers = -1\nlisten = 4\nlisen = \"x\"\nallow = [\"a\"]";
-        let over = Override::from_env("HYPERVERGE_STATE_DRI", "x").expect("ours");
-        let found = lay::<Settings>("a.toml", Some(file), &[over]);
+        let env_override = Override::from_env("HYPERVERGE_STATE_DRI", "x").expect("ours");
+        let loaded = merge_layers::<Settings>("a.toml", Some(file), &[env_override]);
 
         let server = Server { listen: "127.0.0.1:1".into(), workers: 2, allow: vec!["a".into()] };
-        assert_eq!(found.settings, Settings { server, ..Settings::default() });
+        assert_eq!(loaded.settings, Settings { server, ..Settings::default() });
 
-        let text = SettingsError::Several(found.problems).to_string();
-        for says in [
+        let text = SettingsError::Several(loaded.problems).to_string();
+        for expected in [
             "a.toml: server.listen must be text in quotes",
             "a.toml: unknown key `server.lisen`",
             "HYPERVERGE_STATE_DRI: unknown key `state_dri`",
             "a.toml: server.workers invalid value",
         ] {
-            assert!(text.contains(says), "{text}");
+            assert!(text.contains(expected), "{text}");
         }
     }
 
     #[test]
-    fn a_value_that_another_one_replaces_is_not_judged() {
-        let over = Override::new("server.workers", " 3 ", "--set");
-        let settings = layered::<Settings>(Some("[server]\nworkers = -1"), &[over]);
+    fn overridden_value_is_not_validated() {
+        let flag_override = Override::new("server.workers", " 3 ", "--set");
+        let settings = layered::<Settings>(Some("[server]\nworkers = -1"), &[flag_override]);
         assert_eq!(settings.map(|settings| settings.server.workers), Ok(3));
     }
 }

@@ -15,8 +15,8 @@ const PREFIX: &str = "hvt1_";
 /// Length of a token's secret.
 pub const SECRET_BYTES: usize = 32;
 /// Maximum length of an encoded token.
-pub const TEXT_BYTES: usize = 8 * 1024;
-const ADDRESSES: usize = 16;
+pub const MAX_ENCODED_BYTES: usize = 8 * 1024;
+const MAX_GATEWAY_ADDRESSES: usize = 16;
 
 /// The decoded contents of an enrolment token.
 #[derive(Clone, PartialEq, Eq, Serialize, Deserialize)]
@@ -74,13 +74,13 @@ impl EnrollmentToken {
     /// Parses and validates an encoded token, ignoring surrounding whitespace.
     pub fn parse(text: &str) -> Result<Self, TokenError> {
         let body = text.trim().strip_prefix(PREFIX).ok_or(TokenError::Prefix)?;
-        if body.len() > TEXT_BYTES {
+        if body.len() > MAX_ENCODED_BYTES {
             return Err(TokenError::Damaged);
         }
 
         let json = URL_SAFE_NO_PAD.decode(body).map_err(|_| TokenError::Damaged)?;
         let token: Self = serde_json::from_slice(&json).map_err(|_| TokenError::Damaged)?;
-        token.check()?;
+        token.validate()?;
         Ok(token)
     }
 
@@ -91,14 +91,14 @@ impl EnrollmentToken {
         bytes.try_into().map_err(|_| error)
     }
 
-    fn check(&self) -> Result<(), TokenError> {
+    fn validate(&self) -> Result<(), TokenError> {
         let invalid = |field, rule| Err(TokenError::Field { field, rule });
         if self.addresses.is_empty() {
             return invalid("addresses", "must hold 1 to 16 addresses");
         }
         check_addresses(&self.addresses, self.url.as_deref())?;
 
-        if self.link_keys.is_empty() || self.link_keys.len() > identity::KEYS_OF_A_KIND {
+        if self.link_keys.is_empty() || self.link_keys.len() > identity::MAX_KEYS_PER_KIND {
             return invalid("link_keys", "must hold 1 to 4 keys");
         }
         for key in self.link_keys.iter().chain([&self.assignment_key]) {
@@ -124,16 +124,16 @@ impl std::fmt::Debug for EnrollmentToken {
 /// Validates the control plane addresses in a token or signed statement.
 pub fn check_addresses(addresses: &[String], url: Option<&str>) -> Result<(), TokenError> {
     let invalid = |field, rule| Err(TokenError::Field { field, rule });
-    if addresses.len() > ADDRESSES {
+    if addresses.len() > MAX_GATEWAY_ADDRESSES {
         return invalid("addresses", "must hold 1 to 16 addresses");
     }
-    if addresses.iter().any(|a| a.len() > limits::SHORT_TEXT_BYTES || !a.contains(':')) {
+    if addresses.iter().any(|address| address.len() > limits::MAX_SHORT_TEXT_BYTES || !address.contains(':')) {
         return invalid("addresses", "must each be host:port");
     }
 
     let is_http =
         |url: &str| url::Url::parse(url).is_ok_and(|url| url.scheme().starts_with("http"));
-    if url.is_some_and(|url| url.len() > TEXT_BYTES || !url.contains("://") || !is_http(url)) {
+    if url.is_some_and(|url| url.len() > MAX_ENCODED_BYTES || !url.contains("://") || !is_http(url)) {
         return invalid("url", "must be an http or https URL");
     }
     Ok(())
@@ -145,10 +145,14 @@ pub fn secret_hash(secret: &[u8]) -> [u8; 32] {
 }
 
 /// Returns the fingerprint of a hex-encoded public key from a token.
-pub fn key_fingerprint(hexadecimal: &str) -> Option<Fingerprint> {
-    let raw = hex::decode(hexadecimal).ok()?;
-    identity::public_key(&raw).ok().map(|key| Fingerprint::of(&key))
+pub fn key_fingerprint(hex_key: &str) -> Option<Fingerprint> {
+    let raw = hex::decode(hex_key).ok()?;
+    identity::public_key(&raw).ok().map(|key| Fingerprint::from_key(&key))
 }
+
+// Aliases that keep code written for earlier releases compiling.
+#[doc(hidden)]
+pub use self::{MAX_ENCODED_BYTES as TEXT_BYTES};
 
 #[cfg(test)]
 mod tests {
@@ -166,7 +170,7 @@ mod tests {
     }
 
     #[test]
-    fn the_text_carries_everything() {
+    fn token_round_trips_and_debug_hides_secret() {
         let text = token().to_text();
         assert_eq!(EnrollmentToken::parse(&format!("  {text}\n")), Ok(token()));
         assert_eq!(token().secret(), Ok([5; 32]));
@@ -174,7 +178,7 @@ mod tests {
     }
 
     #[test]
-    fn damage_is_named() {
+    fn malformed_tokens_return_specific_errors() {
         let text = token().to_text();
         assert_eq!(EnrollmentToken::parse("abc"), Err(TokenError::Prefix));
         assert_eq!(EnrollmentToken::parse(&text[..text.len() - 7]), Err(TokenError::Damaged));

@@ -26,7 +26,7 @@ struct SeedField {
 
 impl TraceSeed {
     pub fn new(monitor: Uuid, revision: u64, region: &[u8]) -> Self {
-        let bytes = digest(&[monitor.as_bytes(), &revision.to_be_bytes(), region]);
+        let bytes = truncated_sha256(&[monitor.as_bytes(), &revision.to_be_bytes(), region]);
         Self(NonZeroU64::MIN | u64::from_be_bytes(bytes))
     }
 
@@ -42,13 +42,16 @@ impl TraceSeed {
     ///
     /// This derivation must not change, because stored results and agents of all versions depend on
     /// it.
-    pub fn check(self, slot: i64, burst_id: Uuid, burst_index: i64) -> TraceContext {
-        let (id, index) = if burst_index > 0 { (burst_id, burst_index) } else { (Uuid::nil(), 0) };
+    pub fn context_for_check(self, slot: i64, confirmation_id: Uuid, confirmation_index: i64) -> TraceContext {
+        let (id, index) = if confirmation_index > 0 { (confirmation_id, confirmation_index) } else { (Uuid::nil(), 0) };
         let seed = self.0.get().to_be_bytes();
         let bytes: [u8; 24] =
-            digest(&[&seed, &slot.to_be_bytes(), id.as_bytes(), &index.to_be_bytes()]);
-        TraceContext { trace_id: from_fn(|at| bytes[at]), span_id: from_fn(|at| bytes[16 + at]) }
+            truncated_sha256(&[&seed, &slot.to_be_bytes(), id.as_bytes(), &index.to_be_bytes()]);
+        TraceContext { trace_id: from_fn(|i| bytes[i]), span_id: from_fn(|i| bytes[16 + i]) }
     }
+
+#[deprecated(note = "renamed to `context_for_check`")]
+pub fn check(self, slot: i64, confirmation_id: Uuid, confirmation_index: i64) -> TraceContext { self.context_for_check(slot, confirmation_id, confirmation_index) }
 }
 
 /// Identifies a span and the trace that it belongs to.
@@ -62,7 +65,7 @@ impl TraceContext {
     /// Derives the context of the child span identified by `key`.
     #[must_use]
     pub fn child(self, key: &[u8]) -> Self {
-        Self { span_id: digest(&[&self.span_id, key]), ..self }
+        Self { span_id: truncated_sha256(&[&self.span_id, key]), ..self }
     }
 
     /// Returns the trace ID as 32 hex digits.
@@ -78,7 +81,7 @@ impl TraceContext {
 }
 
 /// Returns the first `BYTES` bytes of the SHA-256 hash of `parts`.
-fn digest<const BYTES: usize>(parts: &[&[u8]]) -> [u8; BYTES] {
+fn truncated_sha256<const BYTES: usize>(parts: &[&[u8]]) -> [u8; BYTES] {
     let hash = parts.iter().fold(Sha256::new(), Digest::chain_update).finalize();
-    from_fn(|at| hash[at])
+    from_fn(|i| hash[i])
 }

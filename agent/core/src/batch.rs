@@ -12,7 +12,7 @@ use crate::limits::{
     SEAL_RETRY_MS,
 };
 use crate::missed::{Missed, MissedRanges};
-use hyperverge_protocol::limits::{BATCH_BYTES, BATCH_ROWS};
+use hyperverge_protocol::limits::{MAX_BATCH_BYTES, MAX_BATCH_ROWS};
 use hyperverge_protocol::wire::ResultRow;
 use std::collections::VecDeque;
 
@@ -48,7 +48,7 @@ impl Draft {
     fn has_room_for(&self, ranges: usize) -> bool {
         !self.undated
             && self.missed.is_empty()
-            && self.rows_bytes + ranges * MISSED_BYTES <= BATCH_BYTES
+            && self.rows_bytes + ranges * MISSED_BYTES <= MAX_BATCH_BYTES
     }
 }
 
@@ -88,7 +88,7 @@ impl Batcher {
     /// Adds the result of a completed check. `encoded_len` is the row's size on the wire.
     pub fn handle_row(&mut self, row: ResultRow, encoded_len: usize, undated: bool, boot_ms: i64) {
         let bytes = encoded_len + ROW_HEAD_BYTES;
-        let full = self.rows.len() >= BATCH_ROWS || self.bytes + bytes > BATCH_BYTES;
+        let full = self.rows.len() >= MAX_BATCH_ROWS || self.bytes + bytes > MAX_BATCH_BYTES;
         if full || (undated != self.undated && !self.rows.is_empty()) {
             self.close_rows();
         }
@@ -239,7 +239,7 @@ mod tests {
     #[test]
     fn what_is_put_back_is_tried_again_in_a_while() {
         let mut batcher = Batcher::new(0);
-        let rows = 0..2 * BATCH_ROWS as i64 + 1;
+        let rows = 0..2 * MAX_BATCH_ROWS as i64 + 1;
         rows.clone().for_each(|slot| batcher.handle_row(row(slot), 10, false, 0));
         let missed = Missed::one(Uuid::nil(), 1, 9, MissedReason::Suspend);
         batcher.handle_missed(missed, 0);
@@ -293,7 +293,7 @@ mod tests {
             for draft in &drafts {
                 let bytes: usize = draft.rows.iter().map(|r| sizes[r.slot as usize] + 8).sum();
                 prop_assert_eq!(bytes, draft.rows_bytes);
-                prop_assert!(bytes <= BATCH_BYTES && draft.rows.len() <= BATCH_ROWS);
+                prop_assert!(bytes <= MAX_BATCH_BYTES && draft.rows.len() <= MAX_BATCH_ROWS);
                 prop_assert!(draft.missed.len() <= BATCH_MISSED);
             }
             let last = drafts.len() - 1;

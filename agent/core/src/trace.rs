@@ -34,7 +34,7 @@ pub fn answer(replies: &[Option<Reply>], egress: &EgressPolicy) -> TraceAnswer {
         // Avoid listing a router twice if it reports TTL expiry for one packet and rejects the
         // next.
         if reply.end.is_none() || previous != Some(reply.from) {
-            let is_shown = egress.judge(reply.from).is_ok();
+            let is_shown = egress.check_address(reply.from).is_ok();
             let address = if is_shown { reply.from.to_string() } else { String::new() };
             hops.push(Hop { address, round_trip_us: Some(reply.round_trip_us) });
             known = hops.len();

@@ -17,7 +17,7 @@ use ed25519_dalek::VerifyingKey;
 use hyperverge_agent_core::schedule::Burst;
 use hyperverge_protocol::envelope::{self, EnvelopeError, Purpose};
 use hyperverge_protocol::identity::AgentId;
-use hyperverge_protocol::limits::{INTERVAL_MAX, INTERVAL_MIN, SET_PART_BYTES, SET_PARTS};
+use hyperverge_protocol::limits::{INTERVAL_MAX, INTERVAL_MIN, MAX_SET_PART_BYTES, MAX_SET_PARTS};
 use hyperverge_protocol::monitor::MonitorSpec;
 use hyperverge_protocol::wire::{
     Assignment, AssignmentPart, AssignmentSet, Envelope, SetManifest, SetPart, TraceOrder,
@@ -42,9 +42,9 @@ pub enum SetError {
     OtherAgent,
     #[error("set version {offered} is not higher than the current version {held}")]
     Rollback { offered: u64, held: u64 },
-    #[error("the set has {parts} parts, more than the limit of {SET_PARTS}")]
+    #[error("the set has {parts} parts, more than the limit of {MAX_SET_PARTS}")]
     TooManyParts { parts: usize },
-    #[error("part {index} is larger than {SET_PART_BYTES} bytes")]
+    #[error("part {index} is larger than {MAX_SET_PART_BYTES} bytes")]
     PartTooLarge { index: u32 },
     #[error("part {index} does not have the hash its manifest names")]
     PartHash { index: u32 },
@@ -165,7 +165,7 @@ impl Assembler {
     /// Adds a part to the pending set. Returns `Ok(None)` if other parts are still missing.
     pub fn handle_part(&mut self, part: SetPart) -> Result<Option<Complete>, SetError> {
         let SetPart { version, index, payload } = part;
-        if payload.len() > SET_PART_BYTES {
+        if payload.len() > MAX_SET_PART_BYTES {
             return Err(SetError::PartTooLarge { index });
         }
 
@@ -190,7 +190,7 @@ impl Assembler {
         if set.version <= self.held {
             return Err(SetError::Rollback { offered: set.version, held: self.held });
         }
-        if set.part_hashes.len() > SET_PARTS {
+        if set.part_hashes.len() > MAX_SET_PARTS {
             return Err(SetError::TooManyParts { parts: set.part_hashes.len() });
         }
         Ok(set)

@@ -61,7 +61,7 @@ impl Link {
         if !self.proxy.trim().is_empty() {
             return self.own_proxy().map_err(|rule| format!("in link.proxy {rule}"));
         }
-        if no_proxy::lists(no_proxy, host, &[]) {
+        if no_proxy::matches_host(no_proxy, host, &[]) {
             return Ok(None);
         }
         read(proxy).map_err(|rule| format!("in HTTPS_PROXY {rule}"))

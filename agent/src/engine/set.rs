@@ -133,13 +133,13 @@ pub(super) fn prepare<P: Prober>(
             let check = Check::Ready {
                 name: spec.name.clone(),
                 region: region.clone(),
-                timeout: spec.longest_check(),
+                timeout: spec.max_check_duration(),
                 trace_seed: held
                     .traceparent
                     .then(|| TraceSeed::new(held.monitor, held.revision, region.as_bytes())),
                 prepared: prober.prepare(&spec),
             };
-            (Arc::new(check), spec.asked_host().into())
+            (Arc::new(check), spec.connection_host().into())
         }
         Err(rule) => {
             warn!(monitor = %held.monitor, revision = held.revision, rule, "specification is not readable");

@@ -48,7 +48,7 @@ impl Prober for Patient {
             *self.checks.lock().expect("a number") += 1;
             self.checked.notify_all();
         }
-        Observation::bare(Outcome::Ok, None, "")
+        Observation::new(Outcome::Ok, None, "")
     }
 }
 

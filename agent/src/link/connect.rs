@@ -12,7 +12,7 @@ use futures_util::StreamExt;
 use futures_util::stream::FuturesUnordered;
 use hyperverge_agent_core::routes::{Attempt, Route};
 use hyperverge_tunnel::Stream;
-use hyperverge_tunnel::websocket::Pump;
+use hyperverge_tunnel::websocket::RelayHandle;
 use std::net::SocketAddr;
 use std::time::Duration;
 
@@ -69,7 +69,7 @@ impl std::fmt::Debug for Link {
 #[derive(Debug)]
 pub enum Carrier {
     Quic { connection: quinn::Connection, endpoint: quinn::Endpoint },
-    WebSocket(Pump),
+    WebSocket(RelayHandle),
 }
 
 impl Carrier {
@@ -77,7 +77,7 @@ impl Carrier {
     pub(super) fn packets(&self) -> u64 {
         match self {
             Self::Quic { connection, .. } => connection.stats().udp_rx.datagrams,
-            Self::WebSocket(pump) => pump.received(),
+            Self::WebSocket(pump) => pump.received_count(),
         }
     }
 

@@ -51,7 +51,7 @@ impl LinkTask {
     pub(super) fn report_keys(&self, wires: &mut Wires) -> Result<(), Ended> {
         if self.may_report_keys {
             let keys = self.enrolled.pins.iter().chain(&self.enrolled.assignment_keys);
-            let ids = keys.map(|key| Bytes::copy_from_slice(Fingerprint::of(key).as_bytes()));
+            let ids = keys.map(|key| Bytes::copy_from_slice(Fingerprint::from_key(key).as_bytes()));
             wires.post(agent_frame::Body::TrustedKeys(TrustedKeys { key_ids: ids.collect() }))?;
         }
         Ok(())

@@ -10,7 +10,7 @@
 
 use super::failure::Failure;
 use super::limits;
-use hyperverge_protocol::limits::SAMPLE_BYTES;
+use hyperverge_protocol::limits::MAX_SAMPLE_BYTES;
 use hyperverge_protocol::outcome::Reason;
 use std::sync::atomic::{AtomicUsize, Ordering};
 
@@ -51,7 +51,7 @@ impl Share<'_> {
     /// Grows the reservation to at least `bytes`, in multiples of [`limits::BODIES_STEP`]. Bodies
     /// no larger than a sample are not counted.
     pub(super) fn cover(&mut self, bytes: usize) -> Result<(), Failure> {
-        if bytes <= self.held || bytes <= SAMPLE_BYTES {
+        if bytes <= self.held || bytes <= MAX_SAMPLE_BYTES {
             return Ok(());
         }
         let wanted = bytes.next_multiple_of(limits::BODIES_STEP);
@@ -98,11 +98,11 @@ mod tests {
                 let (before, held) = (budget.taken.load(Ordering::Relaxed), shares[index].held);
                 let covered = shares[index].cover(bytes);
                 let free = BYTES - before + held;
-                prop_assert_eq!(covered.is_ok(), bytes <= SAMPLE_BYTES || bytes <= free, "{}", bytes);
+                prop_assert_eq!(covered.is_ok(), bytes <= MAX_SAMPLE_BYTES || bytes <= free, "{}", bytes);
                 let all: usize = shares.iter().map(|share| share.held).sum();
                 prop_assert_eq!(all, budget.taken.load(Ordering::Relaxed));
                 prop_assert!(all <= BYTES);
-                prop_assert!(covered.is_err() || bytes <= SAMPLE_BYTES || shares[index].held >= bytes);
+                prop_assert!(covered.is_err() || bytes <= MAX_SAMPLE_BYTES || shares[index].held >= bytes);
             }
             drop(shares);
             prop_assert_eq!(budget.taken.load(Ordering::Relaxed), 0);

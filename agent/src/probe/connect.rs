@@ -54,7 +54,7 @@ pub async fn connect(
     port: u16,
     deadline: &mut Deadline<'_>,
 ) -> Result<Connected, ConnectFailure> {
-    if let Err(rule) = egress.judge_all(addresses) {
+    if let Err(rule) = egress.check_addresses(addresses) {
         let failure = Failure::policy(Reason::PolicyAddress, &rule);
         return Err(ConnectFailure { failure, address: None });
     }
@@ -151,7 +151,7 @@ impl Dialled {
         } else {
             address
         };
-        if peer == address || egress.judge(peer.ip()).is_ok() {
+        if peer == address || egress.check_address(peer.ip()).is_ok() {
             let took = self.began.saturating_duration_since(began) + self.took;
             return Ok(Connected {
                 wire: Wire::new(self.stream),

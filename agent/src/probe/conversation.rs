@@ -12,7 +12,7 @@ use super::tls::{Handshake, judge_read};
 use super::wire::{Stamped, Wire};
 use crate::clock;
 use bytes::BufMut;
-use hyperverge_protocol::limits::SAMPLE_BYTES;
+use hyperverge_protocol::limits::MAX_SAMPLE_BYTES;
 use hyperverge_protocol::outcome::{Observation, Reason};
 use std::io;
 use std::time::Duration;
@@ -85,7 +85,7 @@ impl<'a> Conversation<'a> {
     /// Returns the start of the latest response.
     pub fn sample(&self) -> Vec<u8> {
         let answer = self.answer();
-        answer[..answer.len().min(SAMPLE_BYTES)].to_vec()
+        answer[..answer.len().min(MAX_SAMPLE_BYTES)].to_vec()
     }
 
     /// Sends `bytes`. Data received after this point is treated as the response.

@@ -4,7 +4,7 @@ use super::failure::Failure;
 use super::limits;
 use crate::clock;
 use hyperverge_protocol::duration::Span;
-use hyperverge_protocol::limits::EXTRA_TIME;
+use hyperverge_protocol::limits::CHECK_GRACE_PERIOD;
 use hyperverge_protocol::outcome::{Phases, Reason};
 use std::future::{Future, poll_fn};
 use std::pin::{Pin, pin};
@@ -69,7 +69,7 @@ pub struct Deadline<'a> {
     at: Instant,
     timeout: Span,
     timer: Pin<&'a mut Sleep>,
-    /// How far the deadline has been extended, up to [`EXTRA_TIME`].
+    /// How far the deadline has been extended, up to [`CHECK_GRACE_PERIOD`].
     postponed: Duration,
 }
 
@@ -89,7 +89,7 @@ impl<'a> Deadline<'a> {
     /// reached.
     pub async fn aside(&mut self, work: impl Future<Output = ()>) {
         let began = clock::monotonic();
-        let _late = tokio::time::timeout(EXTRA_TIME.saturating_sub(self.postponed), work).await;
+        let _late = tokio::time::timeout(CHECK_GRACE_PERIOD.saturating_sub(self.postponed), work).await;
         self.postpone(super::dial::since(began));
     }
 
@@ -99,7 +99,7 @@ impl<'a> Deadline<'a> {
     }
 
     fn postpone(&mut self, by: Duration) {
-        let by = by.min(EXTRA_TIME.saturating_sub(self.postponed));
+        let by = by.min(CHECK_GRACE_PERIOD.saturating_sub(self.postponed));
         (self.at, self.postponed) = (self.at + by, self.postponed + by);
         self.timer.as_mut().reset(self.at.into());
     }

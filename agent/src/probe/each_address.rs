@@ -11,7 +11,7 @@ use futures_util::stream::FuturesUnordered;
 use hyperverge_agent_core::judge::of_addresses;
 use hyperverge_protocol::duration::Span;
 use hyperverge_protocol::egress::{Destination, parse_endpoint};
-use hyperverge_protocol::limits::ADDRESSES;
+use hyperverge_protocol::limits::MAX_ADDRESSES;
 use hyperverge_protocol::monitor::MonitorSpec;
 use hyperverge_protocol::outcome::{Observation, Reason};
 use std::net::IpAddr;
@@ -19,7 +19,7 @@ use std::time::Duration;
 
 /// Checks each of the target's addresses, and merges the results.
 ///
-/// If there are more than [`ADDRESSES`], only the lowest are checked, so that successive checks are
+/// If there are more than [`MAX_ADDRESSES`], only the lowest are checked, so that successive checks are
 /// comparable.
 pub(super) async fn run(
     context: &ProbeContext,
@@ -44,7 +44,7 @@ pub(super) async fn run(
 
     addresses.sort_unstable();
     addresses.dedup();
-    addresses.truncate(ADDRESSES);
+    addresses.truncate(MAX_ADDRESSES);
 
     let lookup_ms = u64::try_from(since(began).as_millis()).unwrap_or(u64::MAX);
     let left = Span(spec.timeout().0.saturating_sub(Duration::from_millis(lookup_ms)));
@@ -65,7 +65,7 @@ fn destination(context: &ProbeContext, spec: &MonitorSpec) -> Result<Destination
         return Ok(Destination::Addresses(spec.network.addresses.clone()));
     }
     let unreadable = |rule: String| Failure::unsupported(Reason::UnsupportedSpec, rule);
-    let host = parse_endpoint(&spec.asked_host()).map_err(|rule| unreadable(rule.to_string()))?;
-    let allowed = context.0.egress.judge_url_host(&host.url);
+    let host = parse_endpoint(&spec.connection_host()).map_err(|rule| unreadable(rule.to_string()))?;
+    let allowed = context.0.egress.check_url_host(&host.url);
     allowed.map_err(|rule| Failure::policy(Reason::PolicyAddress, &rule))
 }

@@ -29,7 +29,7 @@ impl Target {
         let port = endpoint.port.or(usual).ok_or_else(|| refuse(&"must name a port"))?;
         let host = endpoint.url.host().ok_or_else(|| refuse(&"must name a host"))?;
         let destination = egress
-            .judge_url_host(&endpoint.url)
+            .check_url_host(&endpoint.url)
             .map_err(|rule| Failure::policy(Reason::PolicyAddress, &rule))?;
         Ok(Self {
             destination,

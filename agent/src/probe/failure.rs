@@ -133,7 +133,7 @@ impl Failure {
     pub fn bare(self) -> Observation {
         Observation {
             metadata: Some(self.metadata),
-            ..Observation::bare(self.outcome, Some(self.reason), self.message)
+            ..Observation::new(self.outcome, Some(self.reason), self.message)
         }
     }
 
@@ -191,7 +191,7 @@ impl From<TlsOptionsError> for Failure {
 mod tests {
     use super::*;
     use crate::clock::{self, Moment};
-    use hyperverge_protocol::limits::MESSAGE_BYTES;
+    use hyperverge_protocol::limits::MAX_MESSAGE_BYTES;
 
     #[test]
     fn what_this_host_lacks_is_never_the_targets_fault() {
@@ -269,9 +269,9 @@ mod tests {
 
     #[test]
     fn a_message_is_cut_between_characters() {
-        let failure = Failure::target(Reason::Status, "é".repeat(MESSAGE_BYTES));
-        assert_eq!(failure.message.len(), MESSAGE_BYTES);
-        let failure = Failure::target(Reason::Status, format!("a{}", "é".repeat(MESSAGE_BYTES)));
-        assert_eq!(failure.message.len(), MESSAGE_BYTES - 1);
+        let failure = Failure::target(Reason::Status, "é".repeat(MAX_MESSAGE_BYTES));
+        assert_eq!(failure.message.len(), MAX_MESSAGE_BYTES);
+        let failure = Failure::target(Reason::Status, format!("a{}", "é".repeat(MAX_MESSAGE_BYTES)));
+        assert_eq!(failure.message.len(), MAX_MESSAGE_BYTES - 1);
     }
 }

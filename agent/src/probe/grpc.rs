@@ -131,7 +131,7 @@ mod tests {
     fn a_question_names_the_service() {
         assert_eq!(question("").as_bytes(), [0; 5]);
         assert_eq!(question("a.B").as_bytes(), b"\0\0\0\0\x05\n\x03a.B");
-        let longest = question(&"x".repeat(grpc::SERVICE_BYTES));
-        assert_eq!(longest.len(), 7 + grpc::SERVICE_BYTES, "each length is one byte");
+        let longest = question(&"x".repeat(grpc::MAX_SERVICE_BYTES));
+        assert_eq!(longest.len(), 7 + grpc::MAX_SERVICE_BYTES, "each length is one byte");
     }
 }

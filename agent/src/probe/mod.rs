@@ -157,7 +157,7 @@ impl ProbeContext {
         Ok(Self(
             Arc::new(Shared {
                 egress: settings.egress,
-                everywhere: EgressPolicy::everywhere(),
+                everywhere: EgressPolicy::allow_all(),
                 rate: Mutex::new(TargetRate::new(settings.rules.checks_per_minute)),
                 rules: settings.rules,
                 resolver: settings
@@ -225,7 +225,7 @@ pub trait Probe: std::fmt::Debug + Sized + Send + Sync + 'static {
     /// error.
     fn prepare(context: &ProbeContext, spec: &MonitorSpec) -> Result<Self, Failure>;
 
-    /// Runs one check. Must finish within [`MonitorSpec::longest_check`], and must not panic
+    /// Runs one check. Must finish within [`MonitorSpec::max_check_duration`], and must not panic
     /// regardless of what the target sends.
     fn run(
         &self,
@@ -339,15 +339,15 @@ impl Prepared {
             (spec.network.each_address && probe.is_ok()).then(|| spec.clone().into());
         let (timeout, secrets) = (spec.timeout(), Secrets::new(spec));
         let is_limited = context.0.rules.checks_per_minute > 0 && probe.is_ok();
-        let limited_host = is_limited.then(|| spec.asked_host().into());
+        let limited_host = is_limited.then(|| spec.connection_host().into());
         let previewed = context.is_previewing().then(|| spec.clone().into());
         Self { probe, invert: spec.invert, timeout, secrets, each_address, previewed, limited_host }
     }
 
-    /// Runs one check, which finishes within [`MonitorSpec::longest_check`].
+    /// Runs one check, which finishes within [`MonitorSpec::max_check_duration`].
     pub async fn run(&self, context: &ProbeContext, check: &CheckId<'_>) -> Observation {
         if let Some(Err(failure)) = self.limited_host.as_ref().map(|it| context.judge_rate(it)) {
-            return Observation::bare(failure.outcome, Some(failure.reason), failure.message);
+            return Observation::new(failure.outcome, Some(failure.reason), failure.message);
         }
         match &self.each_address {
             // Box this large future, since most checks don't need it.
@@ -360,7 +360,7 @@ impl Prepared {
         let began = Moment::now();
         let Ended { mut seen, judged, received } = match &self.probe {
             Err(failure) => Ended {
-                seen: Observation::bare(Outcome::Ok, None, ""),
+                seen: Observation::new(Outcome::Ok, None, ""),
                 judged: Err(failure.clone()),
                 received: Vec::new(),
             },

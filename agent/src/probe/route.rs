@@ -10,7 +10,7 @@ use super::dial::{add, since};
 use super::failure::Failure;
 use super::{lookup, own_servers};
 use crate::clock;
-use hyperverge_protocol::egress::{AddressRule, Destination, EgressPolicy};
+use hyperverge_protocol::egress::{EgressViolation, Destination, EgressPolicy};
 use hyperverge_protocol::failure::FailureMessage;
 use hyperverge_protocol::monitor::{Family, NetworkOptions};
 use hyperverge_protocol::outcome::{Observation, Reason};
@@ -123,7 +123,7 @@ impl Route {
             Destination::Name(name) if self.addresses.is_empty() => Some(name.as_str()),
             _ => None,
         };
-        self.policy(context).judge_all(&all).map_err(|rule| refused(looked_up, &rule))?;
+        self.policy(context).check_addresses(&all).map_err(|rule| refused(looked_up, &rule))?;
 
         let kept = self.of_family(all);
         if kept.is_empty() {
@@ -149,7 +149,7 @@ impl Route {
 
 /// Returns the failure for a destination denied by the egress policy. Resolved addresses are
 /// omitted, so that a monitor's author can't learn about the agent's network.
-fn refused(looked_up: Option<&str>, rule: &AddressRule) -> Failure {
+fn refused(looked_up: Option<&str>, rule: &EgressViolation) -> Failure {
     match looked_up {
         Some(name) => refused_name(name, rule),
         None => Failure::policy(Reason::PolicyAddress, rule),
@@ -158,7 +158,7 @@ fn refused(looked_up: Option<&str>, rule: &AddressRule) -> Failure {
 
 /// Returns the failure for a name that resolves to a denied address. The address appears only in
 /// the log (see [`denied_failure`]).
-pub(super) fn refused_name(name: &str, rule: &AddressRule) -> Failure {
+pub(super) fn refused_name(name: &str, rule: &EgressViolation) -> Failure {
     tracing::debug!(name, %rule, "a check is refused by the egress policy");
     let message =
         format!("{name} resolves to an address that this agent's host does not allow ([egress])");
@@ -219,7 +219,7 @@ mod tests {
             ("a proxy, a redirect or dns.server", Route::default().elsewhere()),
             ("network.addresses", Route::new(&options)),
         ] {
-            let mut seen = Observation::bare(Outcome::Ok, None, "");
+            let mut seen = Observation::new(Outcome::Ok, None, "");
             let refused = route.addresses(&context, &name, &mut deadline, &mut seen).await;
             let refused = refused.expect_err(whose);
             assert_eq!(refused.reason, Reason::PolicyAddress, "{whose}: {refused:?}");

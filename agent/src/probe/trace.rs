@@ -13,7 +13,7 @@ use crate::clock;
 use futures_util::StreamExt;
 use futures_util::stream::FuturesUnordered;
 use hyperverge_agent_core::trace::{self, Reply};
-use hyperverge_protocol::limits::{TRACE_HOPS, TRACE_WAIT};
+use hyperverge_protocol::limits::{MAX_TRACE_HOPS, TRACEROUTE_TIMEOUT};
 use hyperverge_protocol::wire::{TraceAnswer, TraceEnd};
 use nix::sys::socket::{setsockopt, sockopt};
 use socket2::{Domain, Socket, Type};
@@ -33,7 +33,7 @@ pub async fn run(context: &ProbeContext, target: SocketAddr) -> Result<TraceAnsw
         return Err("this agent's host does not allow traces ([egress] trace)".to_owned());
     }
     let target = SocketAddr::new(target.ip().to_canonical(), target.port());
-    context.0.egress.judge(target.ip()).map_err(|rule| rule.to_string())?;
+    context.0.egress.check_address(target.ip()).map_err(|rule| rule.to_string())?;
     context.judge_port(target.port()).map_err(|failure| failure.message)?;
     if context.0.rules.checks_per_minute > 0 {
         context.judge_rate(&target.ip().to_string()).map_err(|failure| failure.message)?;
@@ -47,11 +47,11 @@ pub async fn run(context: &ProbeContext, target: SocketAddr) -> Result<TraceAnsw
 async fn replies(target: SocketAddr) -> io::Result<Vec<Option<Reply>>> {
     let began = clock::monotonic();
     let (mut replies, mut waiting) = (Vec::<Option<Reply>>::new(), FuturesUnordered::new());
-    while !trace::is_complete(&replies) && since(began) < TRACE_WAIT {
-        let mut wait = TRACE_WAIT.saturating_sub(since(began));
+    while !trace::is_complete(&replies) && since(began) < TRACEROUTE_TIMEOUT {
+        let mut wait = TRACEROUTE_TIMEOUT.saturating_sub(since(began));
         let has_end = replies.iter().flatten().any(|reply| reply.end.is_some());
         let next = u8::try_from(replies.len()).unwrap_or(u8::MAX);
-        if !has_end && next < TRACE_HOPS {
+        if !has_end && next < MAX_TRACE_HOPS {
             let sent = clock::monotonic();
             let socket = attempt(target, next + 1)?;
             waiting.push(async move { (next, reply(socket, target, sent).await) });

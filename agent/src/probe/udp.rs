@@ -13,7 +13,7 @@ use super::{CheckId, Ended, Probe, ProbeContext, limits};
 use crate::clock;
 use hyperverge_agent_core::judge::{Answer, Judge};
 use hyperverge_protocol::duration::Span;
-use hyperverge_protocol::limits::SAMPLE_BYTES;
+use hyperverge_protocol::limits::MAX_SAMPLE_BYTES;
 use hyperverge_protocol::monitor::MonitorSpec;
 use hyperverge_protocol::outcome::{Observation, Reason};
 use hyperverge_protocol::probes::udp;
@@ -103,7 +103,7 @@ impl UdpProbe {
             Some(sample) if lost.failure.reason == Reason::TimeoutProcessing => {
                 seen.sample = sample;
                 let message = format!("{} answered something else", self.target.shown);
-                Err(Failure::target(Reason::Of(&udp::OTHER_ANSWER), message))
+                Err(Failure::target(Reason::Of(&udp::UNEXPECTED_RESPONSE), message))
             }
             _ => Err(lost.failure),
         }
@@ -129,11 +129,11 @@ impl UdpProbe {
                 let took = arrival.at.max(began).saturating_duration_since(began);
                 return Ok((server, arrival.bytes, took));
             }
-            let sample = answer[..answer.len().min(SAMPLE_BYTES)].to_vec();
+            let sample = answer[..answer.len().min(MAX_SAMPLE_BYTES)].to_vec();
             *other.lock().unwrap_or_else(PoisonError::into_inner) = Some(sample);
         }
 
         let message = format!("{server} sent {} answers, none as expected", limits::STRAYS);
-        Err(Lost::Final(Failure::target(Reason::Of(&udp::OTHER_ANSWER), message)))
+        Err(Lost::Final(Failure::target(Reason::Of(&udp::UNEXPECTED_RESPONSE), message)))
     }
 }

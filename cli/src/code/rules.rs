@@ -18,7 +18,7 @@ use hyperverge_control_core::status_page::{
 use hyperverge_control_core::time::{TimeDelta, Timestamp};
 use hyperverge_control_core::{objective::ObjectiveSpec, report::ScheduleSpec};
 use hyperverge_protocol::egress::Cidr;
-use hyperverge_protocol::json::{Document, Texts, joined};
+use hyperverge_protocol::json::{Document, MapStrings, merge_problems};
 use hyperverge_protocol::monitor::{MonitorSpec, normalise};
 use hyperverge_protocol::names::{NAME_RULE, is_slug, to_slug};
 use hyperverge_protocol::problem::FieldProblem;
@@ -115,7 +115,7 @@ fn judge<T: DeserializeOwned>(document: Document, rules: fn(T) -> Vec<FieldProbl
     for problem in form.iter_mut().chain(&mut broken).filter(|problem| problem.field == "kind") {
         "type".clone_into(&mut problem.field);
     }
-    Problems { all: joined(form.clone(), broken), form }
+    Problems { all: merge_problems(form.clone(), broken), form }
 }
 
 fn name(name: String) -> Vec<FieldProblem> {
@@ -185,7 +185,7 @@ fn page(page: NewStatusPage) -> Vec<FieldProblem> {
         ..StatusPage::default()
     };
 
-    let mut problems = joined(name(page.name), whole.check());
+    let mut problems = merge_problems(name(page.name), whole.check());
     problems.extend(PasswordChange::of(page.password.as_deref(), page.remove_password, true).err());
     problems
 }

@@ -6,7 +6,7 @@ use super::target::Target;
 use crate::code::read;
 use anyhow::{Context, Result, anyhow, ensure};
 use hyperverge_import::name;
-use hyperverge_protocol::limits::{LABELS, NAME_BYTES};
+use hyperverge_protocol::limits::{MAX_LABELS, MAX_NAME_BYTES};
 use serde_json::{Map, Value};
 use std::path::Path;
 
@@ -122,12 +122,12 @@ impl MonitorTemplate {
 /// Copies the target's labels, skipping any that aren't valid on a monitor.
 fn add_labels(labels: &mut Map<String, Value>, target: &Target) {
     let fits = |text: &str| {
-        (1..=NAME_BYTES).contains(&text.len())
+        (1..=MAX_NAME_BYTES).contains(&text.len())
             && !text.contains(char::is_control)
             && !text.contains("{{")
     };
     for (name, value) in target.monitor_labels.iter() {
-        if labels.len() < LABELS && fits(name) && fits(value) {
+        if labels.len() < MAX_LABELS && fits(name) && fits(value) {
             labels.entry(name).or_insert(value.as_str().into());
         }
     }

@@ -41,7 +41,7 @@ pub(super) fn among(resources: Vec<Resource>) -> Result<(Vec<Candidate>, Vec<New
         };
         let draft =
             Document::parse(fields.to_string().as_bytes()).ok().and_then(|it| it.draft().ok());
-        draft.and_then(|it: Draft<NewNamedSecret>| it.judge(Vec::new()).ok()).ok_or_else(problems)
+        draft.and_then(|it: Draft<NewNamedSecret>| it.into_result(Vec::new()).ok()).ok_or_else(problems)
     };
 
     let monitors = others.into_iter().filter_map(|resource| monitor(resource).transpose());

@@ -3,7 +3,7 @@
 use super::send;
 use crate::print;
 use anyhow::Result;
-use hyperverge_protocol::settings::{ENV_OWN_AGENT, ENV_PREFIX};
+use hyperverge_protocol::settings::{AGENT_ENV_PREFIX, ENV_PREFIX};
 use rustix::process::Signal;
 use std::fs::File;
 use std::path::{Path, PathBuf};
@@ -23,7 +23,7 @@ const STOP_WITHIN: Duration = Duration::from_secs(5);
 fn variables() -> impl Iterator<Item = (String, String)> {
     let all = std::env::vars_os();
     let all = all.filter_map(|(name, text)| name.into_string().ok().zip(text.into_string().ok()));
-    all.filter(|(name, _)| name.starts_with(ENV_OWN_AGENT))
+    all.filter(|(name, _)| name.starts_with(AGENT_ENV_PREFIX))
 }
 
 pub(super) struct OwnAgent {
@@ -72,7 +72,7 @@ impl OwnAgent {
         let mut command = Command::new(&self.program);
         let shared = SHARED.into_iter().filter_map(|name| Some((name, std::env::var_os(name)?)));
         let own =
-            variables().map(|(name, text)| (name.replacen(ENV_OWN_AGENT, ENV_PREFIX, 1), text));
+            variables().map(|(name, text)| (name.replacen(AGENT_ENV_PREFIX, ENV_PREFIX, 1), text));
         command.env_clear().envs(shared).envs(own).env("HYPERVERGE_STATE_DIR", &self.state);
         command.process_group(0).kill_on_drop(true);
         if let Some(config) = &self.config {

@@ -8,7 +8,7 @@ use tracing_subscriber::filter::{Directive, LevelFilter};
 ///
 /// Targets are matched by prefix, so the list has `hyper::` to avoid matching the `hyperverge`
 /// crates.
-const VERBOSE: [&str; 11] = [
+const VERBOSE_CRATES: [&str; 11] = [
     "h2",
     "h3",
     "hickory",
@@ -23,7 +23,7 @@ const VERBOSE: [&str; 11] = [
 ];
 
 /// Maps level names from other loggers, such as syslog and Node.js, to `tracing` levels.
-const OTHER_NAMES: [(&str, &str); 9] = [
+const LEVEL_ALIASES: [(&str, &str); 9] = [
     ("emergency", "error"),
     ("alert", "error"),
     ("critical", "error"),
@@ -46,43 +46,43 @@ pub struct LevelError;
 ///
 /// Returns an error if `level` is neither a level nor a list of directives.
 pub fn filter(level: &str) -> Result<EnvFilter, LevelError> {
-    let words = || level.split(',').map(|word| known_name(word.trim()));
-    let has_level = words().any(|word| word.parse::<LevelFilter>().is_ok());
-    if !has_level && words().any(is_misspelt) {
+    let directives = || level.split(',').map(|directive| resolve_alias(directive.trim()));
+    let has_level = directives().any(|directive| directive.parse::<LevelFilter>().is_ok());
+    if !has_level && directives().any(is_misspelt_level) {
         return Err(LevelError);
     }
 
-    let trimmed = words().collect::<Vec<_>>().join(",");
-    let filter = EnvFilter::try_new(trimmed).map_err(|_| LevelError)?;
-    let general = words().filter_map(|word| word.parse::<LevelFilter>().ok()).max();
-    if general.is_none_or(|general| general <= LevelFilter::INFO) {
+    let normalised = directives().collect::<Vec<_>>().join(",");
+    let filter = EnvFilter::try_new(normalised).map_err(|_| LevelError)?;
+    let default_level = directives().filter_map(|directive| directive.parse::<LevelFilter>().ok()).max();
+    if default_level.is_none_or(|default| default <= LevelFilter::INFO) {
         return Ok(filter);
     }
 
-    let named = |target: &str| {
-        words().any(|word| word.starts_with(target.trim_end_matches(':')) && !is_ours(word))
+    let has_directive = |target: &str| {
+        directives().any(|directive| directive.starts_with(target.trim_end_matches(':')) && !is_hyperverge_target(directive))
     };
-    let quiet = VERBOSE.into_iter().filter(|target| !named(target));
-    Ok(quiet
+    let capped_targets = VERBOSE_CRATES.into_iter().filter(|target| !has_directive(target));
+    Ok(capped_targets
         .filter_map(|target| format!("{target}=info").parse::<Directive>().ok())
         .fold(filter, EnvFilter::add_directive))
 }
 
-fn known_name(word: &str) -> &str {
-    let other = OTHER_NAMES.iter().find(|(other, _)| word.eq_ignore_ascii_case(other));
-    other.map_or(word, |(_, ours)| ours)
+fn resolve_alias(name: &str) -> &str {
+    let alias = LEVEL_ALIASES.iter().find(|(alias, _)| name.eq_ignore_ascii_case(alias));
+    alias.map_or(name, |(_, level)| level)
 }
 
 /// Returns `true` if `directive` looks like a misspelt level.
 ///
 /// A typo such as `inof` would be parsed as a crate name and disable all other logging. Module
 /// paths such as `sqlx::query` aren't treated as typos.
-fn is_misspelt(word: &str) -> bool {
-    let plain = !word.is_empty() && word.bytes().all(|byte| byte.is_ascii_alphabetic());
-    plain && word.parse::<LevelFilter>().is_err() && !VERBOSE.contains(&word)
+fn is_misspelt_level(directive: &str) -> bool {
+    let is_alphabetic = !directive.is_empty() && directive.bytes().all(|byte| byte.is_ascii_alphabetic());
+    is_alphabetic && directive.parse::<LevelFilter>().is_err() && !VERBOSE_CRATES.contains(&directive)
 }
 
-fn is_ours(directive: &str) -> bool {
+fn is_hyperverge_target(directive: &str) -> bool {
     directive.starts_with("hyperverge")
 }
 
@@ -92,7 +92,7 @@ mod tests {
     use tracing::Level;
 
     #[test]
-    fn verbose_crates_stay_at_info_unless_they_are_named() {
+    fn verbose_crates_are_capped_at_info_by_default() {
         let enabled = |level: &str| {
             let subscriber = tracing_subscriber::registry().with(filter(level).expect(level));
             tracing::subscriber::with_default(subscriber, || {
@@ -117,7 +117,7 @@ mod tests {
     }
 
     #[test]
-    fn a_misspelt_level_is_refused() {
+    fn misspelt_level_is_rejected() {
         for level in ["inof", "loud", "a=b=c"] {
             assert_eq!(filter(level).err(), Some(LevelError), "{level}");
         }

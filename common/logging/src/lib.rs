@@ -21,7 +21,7 @@ pub use target::Target;
 pub use tracing;
 pub use tracing::Instrument;
 
-use output::Output;
+use output::LossyWriter;
 use std::backtrace::{Backtrace, BacktraceStatus};
 use std::io::{IsTerminal, Write};
 use std::panic::PanicHookInfo;
@@ -33,9 +33,9 @@ use tracing_subscriber::util::{SubscriberInitExt, TryInitError};
 use tracing_subscriber::{EnvFilter, Registry, reload};
 
 /// Maximum number of lines waiting to be written. Further lines are dropped.
-const WAITING_LINES: usize = 8_192;
+const MAX_QUEUED_LINES: usize = 8_192;
 /// Maximum time to wait for stderr when the process exits.
-const LAST_WRITE: Duration = Duration::from_millis(1_500);
+const FLUSH_TIMEOUT: Duration = Duration::from_millis(1_500);
 
 static WRITER: Mutex<Option<WorkerGuard>> = Mutex::new(None);
 static FILTER: OnceLock<reload::Handle<EnvFilter, Registry>> = OnceLock::new();
@@ -55,17 +55,17 @@ pub enum LoggingError {
     #[error(transparent)]
     Level(#[from] LevelError),
     #[error("logging has started already")]
-    Started(#[from] TryInitError),
+    AlreadyStarted(#[from] TryInitError),
     #[error("the log level cannot change: {0}")]
-    Change(#[from] reload::Error),
+    Reload(#[from] reload::Error),
 }
 
 /// Flushes queued log lines when dropped.
 #[derive(Debug)]
 #[must_use = "logging ends when this is dropped"]
-pub struct Logging(());
+pub struct LoggingGuard(());
 
-impl Drop for Logging {
+impl Drop for LoggingGuard {
     fn drop(&mut self) {
         finish();
     }
@@ -76,34 +76,34 @@ impl Drop for Logging {
 /// # Errors
 ///
 /// Returns an error if `level` is invalid or logging is already initialised.
-pub fn start(level: &str, format: Format) -> Result<Logging, LoggingError> {
+pub fn start(level: &str, format: Format) -> Result<LoggingGuard, LoggingError> {
     let (filter, handle) = reload::Layer::new(filter(level)?);
-    let output = Output::new(std::io::stderr());
-    let dropped = output.dropped_by_the_queue();
+    let output = LossyWriter::new(std::io::stderr());
+    let drop_counter = output.queue_drop_counter();
     let (writer, guard) = NonBlockingBuilder::default()
-        .buffered_lines_limit(WAITING_LINES)
+        .buffered_lines_limit(MAX_QUEUED_LINES)
         .lossy(true)
         .thread_name("log")
         .finish(output);
-    dropped.set(writer.error_counter()).ok();
+    drop_counter.set(writer.error_counter()).ok();
 
-    let lines = tracing_subscriber::fmt::layer()
+    let fmt_layer = tracing_subscriber::fmt::layer()
         .with_writer(writer)
         .with_ansi(std::io::stderr().is_terminal())
         .log_internal_errors(false);
     let registry = tracing_subscriber::registry().with(filter);
     match format {
         Format::Json => {
-            let json = lines.json().flatten_event(true).with_span_list(false);
+            let json = fmt_layer.json().flatten_event(true).with_span_list(false);
             registry.with(json).try_init()?;
         }
-        Format::Text => registry.with(lines).try_init()?,
+        Format::Text => registry.with(fmt_layer).try_init()?,
     }
 
     FILTER.set(handle).ok();
     *WRITER.lock().unwrap_or_else(|poisoned| poisoned.into_inner()) = Some(guard);
     std::panic::set_hook(Box::new(log_panic));
-    Ok(Logging(()))
+    Ok(LoggingGuard(()))
 }
 
 /// Changes the log level at runtime.
@@ -120,28 +120,28 @@ pub fn set_level(level: &str) -> Result<(), LoggingError> {
 pub fn finish() {
     let guard = WRITER.lock().unwrap_or_else(|poisoned| poisoned.into_inner()).take();
     if let Some(guard) = guard {
-        within_limit(move || drop(guard));
+        run_with_timeout(move || drop(guard));
     }
 }
 
 /// Stops logging and then writes a final message to `out`, giving up after a timeout.
-pub fn last_words(mut out: impl Write + Send + 'static, text: &str) {
+pub fn print_exit_message(mut out: impl Write + Send + 'static, text: &str) {
     finish();
     let line = format!("{text}\n");
-    within_limit(move || out.write_all(line.as_bytes()).unwrap_or_default());
+    run_with_timeout(move || out.write_all(line.as_bytes()).unwrap_or_default());
 }
 
 /// Runs `write` on a separate thread, and waits at most `FLUSH_TIMEOUT` for it to finish.
-fn within_limit(write: impl FnOnce() + Send + 'static) {
-    let (done, ended) = mpsc::channel::<()>();
+fn run_with_timeout(write: impl FnOnce() + Send + 'static) {
+    let (done_tx, done_rx) = mpsc::channel::<()>();
     let thread = std::thread::Builder::new().spawn(move || {
         write();
-        drop(done);
+        drop(done_tx);
     });
     if thread.is_ok() {
         // This always returns an error: either the thread dropped the sender or the timeout
         // elapsed.
-        ended.recv_timeout(LAST_WRITE).unwrap_or_default();
+        done_rx.recv_timeout(FLUSH_TIMEOUT).unwrap_or_default();
     }
 }
 

@@ -5,73 +5,73 @@ use std::sync::{Arc, OnceLock};
 use tracing_appender::non_blocking::ErrorCounter;
 
 /// A writer that never returns an error, and counts failed lines as lost instead.
-pub(crate) struct Output<W> {
-    out: W,
+pub(crate) struct LossyWriter<W> {
+    inner: W,
     /// Whether the last line was written successfully.
-    works: bool,
+    last_write_ok: bool,
     /// Whether the last line was only partially written.
-    torn: bool,
-    failed: usize,
-    reported: usize,
-    dropped: Arc<OnceLock<ErrorCounter>>,
+    has_partial_line: bool,
+    failed_lines: usize,
+    reported_losses: usize,
+    queue_drops: Arc<OnceLock<ErrorCounter>>,
 }
 
-impl<W: Write> Output<W> {
-    pub(crate) fn new(out: W) -> Self {
-        let dropped = Arc::default();
-        Self { out, works: true, torn: false, failed: 0, reported: 0, dropped }
+impl<W: Write> LossyWriter<W> {
+    pub(crate) fn new(inner: W) -> Self {
+        let queue_drops = Arc::default();
+        Self { inner, last_write_ok: true, has_partial_line: false, failed_lines: 0, reported_losses: 0, queue_drops }
     }
 
     /// Returns the cell in which to store the log queue's dropped-line counter, once the queue has
     /// been created.
-    pub(crate) fn dropped_by_the_queue(&self) -> Arc<OnceLock<ErrorCounter>> {
-        self.dropped.clone()
+    pub(crate) fn queue_drop_counter(&self) -> Arc<OnceLock<ErrorCounter>> {
+        self.queue_drops.clone()
     }
 
     fn write_line(&mut self, line: &[u8]) -> io::Result<()> {
-        if self.torn {
-            self.out.write_all(b"\n")?;
-            self.torn = false;
+        if self.has_partial_line {
+            self.inner.write_all(b"\n")?;
+            self.has_partial_line = false;
         }
 
         let mut rest = line;
         while !rest.is_empty() {
-            match self.out.write(rest) {
+            match self.inner.write(rest) {
                 Ok(0) => return Err(ErrorKind::WriteZero.into()),
                 Ok(written) => rest = &rest[written..],
                 Err(error) if error.kind() == ErrorKind::Interrupted => {}
                 Err(error) => return Err(error),
             }
-            self.torn = !rest.is_empty();
+            self.has_partial_line = !rest.is_empty();
         }
         Ok(())
     }
 
     /// Returns the number of lines lost since the last report, or `None` if there are none or
     /// writes are still failing.
-    fn new_losses(&mut self) -> Option<usize> {
-        let dropped = self.dropped.get().map_or(0, ErrorCounter::dropped_lines);
-        let lost = self.failed.saturating_add(dropped);
-        let new = lost - self.reported;
-        if !self.works || new == 0 {
+    fn take_unreported_losses(&mut self) -> Option<usize> {
+        let dropped = self.queue_drops.get().map_or(0, ErrorCounter::dropped_lines);
+        let lost = self.failed_lines.saturating_add(dropped);
+        let unreported = lost - self.reported_losses;
+        if !self.last_write_ok || unreported == 0 {
             return None;
         }
-        self.reported = lost;
-        Some(new)
+        self.reported_losses = lost;
+        Some(unreported)
     }
 }
 
-impl<W: Write> Write for Output<W> {
+impl<W: Write> Write for LossyWriter<W> {
     fn write(&mut self, line: &[u8]) -> io::Result<usize> {
-        self.works = self.write_line(line).is_ok();
-        self.failed = self.failed.saturating_add(usize::from(!self.works));
+        self.last_write_ok = self.write_line(line).is_ok();
+        self.failed_lines = self.failed_lines.saturating_add(usize::from(!self.last_write_ok));
         Ok(line.len())
     }
 
     /// Reports lost lines. This is called when the queue is empty, so the report itself won't be
     /// dropped.
     fn flush(&mut self) -> io::Result<()> {
-        if let Some(lines) = self.new_losses() {
+        if let Some(lines) = self.take_unreported_losses() {
             tracing::warn!(lines, "log lines were lost");
         }
         Ok(())
@@ -83,20 +83,20 @@ mod tests {
     use super::*;
 
     /// A fake disk with limited free space.
-    struct Disk {
-        text: String,
-        room: usize,
+    struct FakeDisk {
+        contents: String,
+        free_bytes: usize,
     }
 
-    impl Write for &mut Disk {
+    impl Write for &mut FakeDisk {
         fn write(&mut self, bytes: &[u8]) -> io::Result<usize> {
-            let fits = bytes.len().min(self.room);
-            if fits == 0 {
+            let len = bytes.len().min(self.free_bytes);
+            if len == 0 {
                 return Err(ErrorKind::StorageFull.into());
             }
-            self.room -= fits;
-            self.text.push_str(std::str::from_utf8(&bytes[..fits]).expect("text"));
-            Ok(fits)
+            self.free_bytes -= len;
+            self.contents.push_str(std::str::from_utf8(&bytes[..len]).expect("text"));
+            Ok(len)
         }
 
         fn flush(&mut self) -> io::Result<()> {
@@ -105,18 +105,18 @@ mod tests {
     }
 
     #[test]
-    fn a_full_disk_loses_lines_and_tears_none_of_the_later_ones() {
-        let mut disk = Disk { text: String::new(), room: 6 };
-        let mut output = Output::new(&mut disk);
+    fn full_disk_drops_lines_without_corrupting_later_lines() {
+        let mut disk = FakeDisk { contents: String::new(), free_bytes: 6 };
+        let mut output = LossyWriter::new(&mut disk);
         for line in ["one\n", "two\n", "three\n"] {
             assert_eq!(output.write(line.as_bytes()).expect("never fails"), line.len());
         }
-        assert_eq!(output.new_losses(), None, "a report would be lost as well");
+        assert_eq!(output.take_unreported_losses(), None, "a report would be lost as well");
 
-        output.out.room = 100;
+        output.inner.free_bytes = 100;
         output.write_all(b"four\n").expect("never fails");
-        assert_eq!(output.new_losses(), Some(2));
-        assert_eq!(output.new_losses(), None);
-        assert_eq!(disk.text, "one\ntw\nfour\n");
+        assert_eq!(output.take_unreported_losses(), Some(2));
+        assert_eq!(output.take_unreported_losses(), None);
+        assert_eq!(disk.contents, "one\ntw\nfour\n");
     }
 }

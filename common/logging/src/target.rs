@@ -5,7 +5,7 @@
 //! of `tracing`, and look up the target at compile time.
 
 /// Maps module path prefixes to log target prefixes. The first match is used.
-const TARGETS: [(&str, &str); 14] = [
+const TARGET_PREFIXES: [(&str, &str); 14] = [
     ("hyperverge_agent::spool::writer::acknowledge", "hyperverge_agent::spool::writer"),
     ("hyperverge_agent::spool::writer::reconcile", "hyperverge_agent::spool::writer"),
     ("hyperverge_agent::spool::writer::seal", "hyperverge_agent::spool::writer"),
@@ -23,26 +23,26 @@ const TARGETS: [(&str, &str); 14] = [
 ];
 
 /// Maximum length of a log target. Exceeding it is a compile error.
-const TARGET_BYTES: usize = 96;
+const MAX_TARGET_BYTES: usize = 96;
 
 /// A module's log target, computed at compile time.
 #[derive(Debug)]
 pub struct Target {
-    bytes: [u8; TARGET_BYTES],
+    bytes: [u8; MAX_TARGET_BYTES],
     length: usize,
 }
 
 impl Target {
     /// Returns the log target for a `module_path!()`. Modules not in the table use their own path.
-    pub const fn of(module: &str) -> Self {
-        let empty = Self { bytes: [0; TARGET_BYTES], length: 0 };
-        let mut row = 0;
-        while row < TARGETS.len() {
-            let (path, target) = TARGETS[row];
+    pub const fn for_module(module: &str) -> Self {
+        let empty = Self { bytes: [0; MAX_TARGET_BYTES], length: 0 };
+        let mut index = 0;
+        while index < TARGET_PREFIXES.len() {
+            let (path, target) = TARGET_PREFIXES[index];
             if let Some(rest) = strip_prefix(module.as_bytes(), path.as_bytes()) {
                 return empty.append(target.as_bytes()).append(rest);
             }
-            row += 1;
+            index += 1;
         }
         empty.append(module.as_bytes())
     }
@@ -55,8 +55,8 @@ impl Target {
     }
 
     const fn append(mut self, text: &[u8]) -> Self {
-        let free = self.bytes.split_at_mut(self.length).1;
-        free.split_at_mut(text.len()).0.copy_from_slice(text);
+        let unused = self.bytes.split_at_mut(self.length).1;
+        unused.split_at_mut(text.len()).0.copy_from_slice(text);
         self.length += text.len();
         self
     }
@@ -66,7 +66,7 @@ impl Target {
 const fn strip_prefix<'a>(text: &'a [u8], prefix: &[u8]) -> Option<&'a [u8]> {
     match (text, prefix) {
         (_, []) => Some(text),
-        ([first, text @ ..], [wanted, prefix @ ..]) if *first == *wanted => {
+        ([first, text @ ..], [expected, prefix @ ..]) if *first == *expected => {
             strip_prefix(text, prefix)
         }
         _ => None,
@@ -146,7 +146,7 @@ mod tests {
             ("hyperverge_control_store::older", "hyperverge_control_plane::store::older"),
             ("hyperverge_control_plane::app", "hyperverge_control_plane::app"),
         ] {
-            assert_eq!(Target::of(module).as_str(), target);
+            assert_eq!(Target::for_module(module).as_str(), target);
         }
     }
 }

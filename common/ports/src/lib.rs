@@ -11,7 +11,7 @@ use std::path::PathBuf;
 
 /// The ports to choose from. They are below the ephemeral range, which starts at 32768 on Linux and
 /// at 49152 according to IANA.
-const RANGE: std::ops::Range<u16> = 21_000..31_000;
+const PORT_RANGE: std::ops::Range<u16> = 21_000..31_000;
 
 /// An exclusive reservation of a loopback port that is free for both TCP and UDP.
 #[derive(Debug)]
@@ -24,14 +24,14 @@ pub struct ReservedPort {
 impl ReservedPort {
     /// Finds and reserves a port.
     pub fn reserve() -> Result<Self> {
-        let folder = lock_folder();
-        std::fs::create_dir_all(&folder).with_context(|| format!("making {}", folder.display()))?;
+        let dir = lock_dir();
+        std::fs::create_dir_all(&dir).with_context(|| format!("making {}", dir.display()))?;
 
         // Derive the starting port from the PID, so that processes rarely compete for the same
         // port.
-        let start = usize::try_from(std::process::id()).unwrap_or_default() * 7 % RANGE.len();
-        for number in RANGE.skip(start).chain(RANGE.take(start)) {
-            let path = folder.join(number.to_string());
+        let start = usize::try_from(std::process::id()).unwrap_or_default() * 7 % PORT_RANGE.len();
+        for number in PORT_RANGE.skip(start).chain(PORT_RANGE.take(start)) {
+            let path = dir.join(number.to_string());
             let lock = OpenOptions::new()
                 .create(true)
                 .truncate(false)
@@ -43,7 +43,7 @@ impl ReservedPort {
             }
         }
 
-        bail!("no free port between {} and {}", RANGE.start, RANGE.end)
+        bail!("no free port between {} and {}", PORT_RANGE.start, PORT_RANGE.end)
     }
 
     /// Returns the port number.
@@ -57,16 +57,16 @@ impl ReservedPort {
     }
 }
 
-fn is_free(number: u16) -> bool {
-    let address = (Ipv4Addr::LOCALHOST, number);
+fn is_free(port: u16) -> bool {
+    let address = (Ipv4Addr::LOCALHOST, port);
     TcpListener::bind(address).is_ok() && UdpSocket::bind(address).is_ok()
 }
 
 /// Returns the directory for lock files. It is per user, because users can't lock each other's
 /// files.
-fn lock_folder() -> PathBuf {
-    let user = rustix::process::getuid().as_raw();
-    std::env::temp_dir().join(format!("hyperverge-ports-{user}"))
+fn lock_dir() -> PathBuf {
+    let uid = rustix::process::getuid().as_raw();
+    std::env::temp_dir().join(format!("hyperverge-ports-{uid}"))
 }
 
 #[cfg(test)]
@@ -74,7 +74,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn a_reserved_port_is_not_given_twice() {
+    fn reserved_ports_are_unique() {
         let first = ReservedPort::reserve().expect("a port");
         let second = ReservedPort::reserve().expect("another");
         assert_ne!(first.number(), second.number());

@@ -9,13 +9,13 @@ use rustls_pki_types::{CertificateDer, TrustAnchor};
 #[derive(Debug, Clone)]
 pub struct Roots {
     store: RootCertStore,
-    added: Vec<CertificateDer<'static>>,
+    custom_roots: Vec<CertificateDer<'static>>,
 }
 
 impl Default for Roots {
     /// Returns the built-in roots, which are the CAs that Mozilla trusts.
     fn default() -> Self {
-        Self { store: webpki_roots::TLS_SERVER_ROOTS.iter().cloned().collect(), added: Vec::new() }
+        Self { store: webpki_roots::TLS_SERVER_ROOTS.iter().cloned().collect(), custom_roots: Vec::new() }
     }
 }
 
@@ -30,7 +30,7 @@ impl Roots {
             return Ok(self);
         }
         let pem = ca_file::read(path)?;
-        self.with_pem(&pem).map_err(|source| CaFileError::Content { path: path.to_owned(), source })
+        self.with_pem(&pem).map_err(|source| CaFileError::InvalidPem { path: path.to_owned(), source })
     }
 
     /// Adds the certificates in `pem`.
@@ -39,10 +39,10 @@ impl Roots {
     ///
     /// Returns an error if any certificate is invalid, or if there are none or too many.
     pub fn with_pem(mut self, pem: &[u8]) -> Result<Self, PemError> {
-        let certificates = ca_file::certificates(pem).ok_or(PemError::Count)?;
+        let certificates = ca_file::parse_certificates(pem).ok_or(PemError::InvalidCount)?;
         for (index, certificate) in certificates.into_iter().enumerate() {
             let number = index + 1;
-            self.add(certificate).map_err(|source| PemError::Authority { number, source })?;
+            self.add(certificate).map_err(|source| PemError::InvalidCa { number, source })?;
         }
         Ok(self)
     }
@@ -50,18 +50,18 @@ impl Roots {
     /// Adds the host's trust store, which `SSL_CERT_FILE` and `SSL_CERT_DIR` can override. Invalid
     /// certificates are skipped, and their count is logged.
     pub fn with_host_store(self) -> Self {
-        self.with_found(rustls_native_certs::load_native_certs())
+        self.with_native_certs(rustls_native_certs::load_native_certs())
     }
 
-    fn with_found(mut self, found: CertificateResult) -> Self {
-        let before = self.added.len();
-        let mut problems: Vec<String> = found.errors.iter().map(ToString::to_string).collect();
-        for certificate in found.certs {
-            problems.extend(self.add(certificate).err().map(|error| error.to_string()));
+    fn with_native_certs(mut self, loaded: CertificateResult) -> Self {
+        let initial_count = self.custom_roots.len();
+        let mut errors: Vec<String> = loaded.errors.iter().map(ToString::to_string).collect();
+        for certificate in loaded.certs {
+            errors.extend(self.add(certificate).err().map(|error| error.to_string()));
         }
 
-        if let Some(first) = problems.first() {
-            let left_out = problems.len();
+        if let Some(first) = errors.first() {
+            let left_out = errors.len();
             tracing::warn!(
                 left_out,
                 first,
@@ -69,7 +69,7 @@ impl Roots {
             );
         }
 
-        let added = self.added.len() - before;
+        let added = self.custom_roots.len() - initial_count;
         tracing::info!(added, "the host's trust store is in use");
         self
     }
@@ -80,24 +80,24 @@ impl Roots {
     }
 
     /// Returns the trusted certificates that aren't in the built-in list.
-    pub fn added(&self) -> &[CertificateDer<'static>] {
-        &self.added
+    pub fn custom_roots(&self) -> &[CertificateDer<'static>] {
+        &self.custom_roots
     }
 
     /// Adds a CA unless it is already trusted, because duplicates slow down verification.
     fn add(&mut self, certificate: CertificateDer<'static>) -> Result<(), rustls::Error> {
         self.store.add(certificate.clone())?;
         let roots = &mut self.store.roots;
-        let is_known = roots.split_last().is_some_and(|(new, known)| {
+        let is_duplicate = roots.split_last().is_some_and(|(new_root, existing)| {
             let identity = |root: &TrustAnchor<'static>| {
                 (root.subject.clone(), root.subject_public_key_info.clone())
             };
-            known.iter().any(|root| identity(root) == identity(new))
+            existing.iter().any(|root| identity(root) == identity(new_root))
         });
-        if is_known {
+        if is_duplicate {
             roots.pop();
         } else {
-            self.added.push(certificate);
+            self.custom_roots.push(certificate);
         }
         Ok(())
     }
@@ -110,72 +110,72 @@ mod tests {
     use rustls_native_certs::load_certs_from_paths;
     use std::path::Path;
 
-    fn authority() -> String {
+    fn generate_ca_pem() -> String {
         let mut params = CertificateParams::default();
         params.is_ca = IsCa::Ca(BasicConstraints::Unconstrained);
         let key = KeyPair::generate().expect("a key");
         params.self_signed(&key).expect("a certificate").pem()
     }
 
-    fn message(error: &dyn std::error::Error) -> String {
+    fn error_chain(error: &dyn std::error::Error) -> String {
         let cause = error.source().map(ToString::to_string).unwrap_or_default();
         format!("{error}: {cause}")
     }
 
     #[test]
-    fn each_authority_is_added_once() {
-        let (first, second) = (authority(), authority());
-        let built_in = Roots::default().store().len();
-        let both = Roots::default().with_pem((first.clone() + &second).as_bytes()).expect("two");
-        let again = both.with_pem(first.as_bytes()).expect("one of them");
-        assert_eq!((again.added().len(), again.store().len()), (2, built_in + 2));
+    fn duplicate_ca_is_added_once() {
+        let (first, second) = (generate_ca_pem(), generate_ca_pem());
+        let built_in_count = Roots::default().store().len();
+        let roots = Roots::default().with_pem((first.clone() + &second).as_bytes()).expect("two");
+        let with_duplicate = roots.with_pem(first.as_bytes()).expect("one of them");
+        assert_eq!((with_duplicate.custom_roots().len(), with_duplicate.store().len()), (2, built_in_count + 2));
     }
 
     #[test]
-    fn an_unusable_file_is_named_with_its_problem() {
-        let folder = tempfile::tempdir().expect("a folder");
-        let broken = "-----BEGIN CERTIFICATE-----\nAAAA\n-----END CERTIFICATE-----\n";
-        let half = authority() + broken;
-        for (name, content, problem) in [
+    fn invalid_ca_file_error_includes_path_and_cause() {
+        let dir = tempfile::tempdir().expect("a folder");
+        let invalid_pem = "-----BEGIN CERTIFICATE-----\nAAAA\n-----END CERTIFICATE-----\n";
+        let partly_valid = generate_ca_pem() + invalid_pem;
+        for (name, content, expected) in [
             ("missing.pem", None, "No such file"),
             ("empty.pem", Some(""), "must hold 1 to 1024 certificates"),
             ("text.pem", Some("no certificate"), "must hold 1 to 1024 certificates"),
-            ("half.pem", Some(half.as_str()), "certificate 2 cannot be an authority"),
+            ("half.pem", Some(partly_valid.as_str()), "certificate 2 cannot be an authority"),
         ] {
-            let path = folder.path().join(name).display().to_string();
+            let path = dir.path().join(name).display().to_string();
             if let Some(content) = content {
                 std::fs::write(&path, content).expect("written");
             }
             let error = Roots::default().with_file(&path).expect_err(name);
-            let text = message(&error);
-            assert!(text.contains(&path) && text.contains(problem), "{text}");
+            let text = error_chain(&error);
+            assert!(text.contains(&path) && text.contains(expected), "{text}");
         }
 
-        let folder = folder.path().display().to_string();
-        let text = message(&Roots::default().with_file(&folder).expect_err("a folder"));
+        let dir_path = dir.path().display().to_string();
+        let text = error_chain(&Roots::default().with_file(&dir_path).expect_err("a folder"));
         assert!(text.contains("directory"), "{text}");
-        assert!(Roots::default().with_file("").expect("none").added().is_empty());
+        assert!(Roots::default().with_file("").expect("none").custom_roots().is_empty());
     }
 
     #[test]
-    fn a_host_store_may_be_missing_or_partly_broken() {
-        let folder = tempfile::tempdir().expect("a folder");
-        let file = |name: &str, content: String| {
-            let path = folder.path().join(name);
+    fn missing_or_partly_invalid_host_store_is_tolerated() {
+        let dir = tempfile::tempdir().expect("a folder");
+        let write_file = |name: &str, content: String| {
+            let path = dir.path().join(name);
             std::fs::write(&path, content).expect("written");
             path
         };
-        let added = |file: Option<&Path>, folder: Option<&Path>| {
-            Roots::default().with_found(load_certs_from_paths(file, folder)).added().len()
+        let count_added = |file: Option<&Path>, cert_dir: Option<&Path>| {
+            Roots::default().with_native_certs(load_certs_from_paths(file, cert_dir)).custom_roots().len()
         };
 
-        assert_eq!(added(None, None), 0);
-        assert_eq!(added(Some(&folder.path().join("missing.pem")), None), 0);
-        let broken = "-----BEGIN CERTIFICATE-----\nAAAA\n-----END CERTIFICATE-----\n";
-        let half = file("half.pem", broken.to_owned() + &authority());
-        assert_eq!(added(Some(&half), None), 1);
-        file("another.pem", authority());
-        file("README", "no certificate".to_owned());
-        assert_eq!(added(None, Some(folder.path())), 2);
+        assert_eq!(count_added(None, None), 0);
+        assert_eq!(count_added(Some(&dir.path().join("missing.pem")), None), 0);
+        let invalid_pem = "-----BEGIN CERTIFICATE-----\nAAAA\n-----END CERTIFICATE-----\n";
+        let partly_valid = write_file("half.pem", invalid_pem.to_owned() + &generate_ca_pem());
+        assert_eq!(count_added(Some(&partly_valid), None), 1);
+        write_file("another.pem", generate_ca_pem());
+        write_file("README", "no certificate".to_owned());
+        assert_eq!(count_added(None, Some(dir.path())), 2);
     }
 }

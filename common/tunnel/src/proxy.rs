@@ -7,7 +7,7 @@ use std::io;
 use tokio::io::{AsyncRead, AsyncReadExt, AsyncWrite, AsyncWriteExt};
 
 /// Maximum size of the proxy's response headers.
-const HEAD_BYTES: usize = 64 * 1024;
+const MAX_HEADER_BYTES: usize = 64 * 1024;
 
 /// Returns the value of the `Proxy-Authorization` header, if the proxy has credentials.
 pub fn authorization(proxy: &Proxy) -> Option<String> {
@@ -22,21 +22,21 @@ pub async fn connect<S>(stream: &mut S, proxy: &Proxy, target: &str) -> io::Resu
 where
     S: AsyncRead + AsyncWrite + Unpin,
 {
-    let login = authorization(proxy).map(|login| format!("Proxy-Authorization: {login}\r\n"));
-    let login = login.unwrap_or_default();
-    let request = format!("CONNECT {target} HTTP/1.1\r\nHost: {target}\r\n{login}\r\n");
+    let auth_header = authorization(proxy).map(|auth_header| format!("Proxy-Authorization: {auth_header}\r\n"));
+    let auth_header = auth_header.unwrap_or_default();
+    let request = format!("CONNECT {target} HTTP/1.1\r\nHost: {target}\r\n{auth_header}\r\n");
     stream.write_all(request.as_bytes()).await?;
     stream.flush().await?;
 
     let mut head = Vec::new();
     while !head.ends_with(b"\r\n\r\n") {
-        if head.len() >= HEAD_BYTES {
+        if head.len() >= MAX_HEADER_BYTES {
             return Err(io::Error::other("its answer is too long"));
         }
         head.push(stream.read_u8().await?);
     }
 
     let status =
-        String::from_utf8_lossy(&head).split_whitespace().nth(1).and_then(|it| it.parse().ok());
+        String::from_utf8_lossy(&head).split_whitespace().nth(1).and_then(|code| code.parse().ok());
     status.ok_or_else(|| io::Error::other("its answer is not HTTP"))
 }

@@ -2,7 +2,7 @@
 
 use crate::{Embedded, Timestamp, Word};
 use hyperverge_control_core::correlation::Verdict;
-use hyperverge_protocol::outcome::{AnswerHeader, Details, Outcome};
+use hyperverge_protocol::outcome::{ResponseHeader, Details, Outcome};
 use serde::{Deserialize, Serialize};
 use uuid::Uuid;
 
@@ -116,7 +116,7 @@ pub struct PreviewAnswer {
     /// The name of the flow step, if any.
     pub step: Option<String>,
     pub status: u32,
-    pub headers: Vec<AnswerHeader>,
+    pub headers: Vec<ResponseHeader>,
     /// The response body. Null for non-admins if the check uses a stored or named secret.
     pub body: Option<String>,
     /// Whether the body was truncated.

@@ -9,7 +9,7 @@ use hyperverge_control_core::notification::limits::{
 };
 use hyperverge_control_core::notification::{ChannelKind as Kind, FieldForm};
 use hyperverge_control_core::status_page::{TITLE_CHARS, UPDATE_CHARS};
-use hyperverge_protocol::limits::{NAME_BYTES, TARGET_BYTES};
+use hyperverge_protocol::limits::{MAX_NAME_BYTES, MAX_TARGET_BYTES};
 use std::borrow::Cow;
 use strum::VariantArray;
 use utoipa::openapi::schema::{
@@ -91,7 +91,7 @@ fn text(shortest: usize, longest: usize) -> ObjectBuilder {
 }
 
 fn label() -> ObjectBuilder {
-    line(NAME_BYTES)
+    line(MAX_NAME_BYTES)
 }
 
 fn line(longest: usize) -> ObjectBuilder {
@@ -137,7 +137,7 @@ fn key() -> ObjectBuilder {
 }
 
 fn url() -> ObjectBuilder {
-    text(1, TARGET_BYTES).format(Some(SchemaFormat::Custom("uri".to_owned())))
+    text(1, MAX_TARGET_BYTES).format(Some(SchemaFormat::Custom("uri".to_owned())))
 }
 
 fn addresses() -> ArrayBuilder {

@@ -20,7 +20,7 @@ pub struct JsonBody(pub Bytes);
 impl JsonBody {
     /// Parses the body. On failure, the error lists every invalid field.
     pub fn read<T: DeserializeOwned>(&self) -> Result<T, Problem> {
-        self.draft()?.judge(Vec::new()).map_err(Problem::invalid)
+        self.draft()?.into_result(Vec::new()).map_err(Problem::invalid)
     }
 
     /// Parses as much of the body as possible, so that the caller can validate further and report
@@ -98,8 +98,8 @@ impl<T: DeserializeOwned> FromRequestParts<Api> for Params<T> {
 
     async fn from_request_parts(parts: &mut Parts, _: &Api) -> Result<Self, Problem> {
         let pairs = form_urlencoded::parse(parts.uri.query().unwrap_or("").as_bytes());
-        let draft = Document::of_texts(pairs.into_owned()).draft::<T>();
-        draft.and_then(|draft| draft.judge(Vec::new())).map(Self).map_err(Problem::invalid)
+        let draft = Document::from_query_pairs(pairs.into_owned()).draft::<T>();
+        draft.and_then(|draft| draft.into_result(Vec::new())).map(Self).map_err(Problem::invalid)
     }
 }
 

@@ -19,7 +19,7 @@ use hyperverge_control_core::people::Caller;
 use hyperverge_control_core::time::Timestamp;
 use hyperverge_control_store::audit::{self, Act, Changes};
 use hyperverge_control_store::{Record, StoreError, Table, Tx, Value, sources};
-use hyperverge_protocol::json::{Draft, joined};
+use hyperverge_protocol::json::{Draft, merge_problems};
 use hyperverge_protocol::problem::FieldProblem;
 use serde::Serialize;
 use std::collections::BTreeMap;
@@ -312,7 +312,7 @@ async fn require<V: View>(
     row: &V::Row,
     problems: Vec<FieldProblem>,
 ) -> Result<(), Problem> {
-    let problems = joined(problems, V::check(at, row).await?);
+    let problems = merge_problems(problems, V::check(at, row).await?);
     if problems.is_empty() { Ok(()) } else { Err(Problem::invalid(problems)) }
 }
 

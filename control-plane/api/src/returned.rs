@@ -174,7 +174,7 @@ fn repeated<T: DeserializeOwned>(
     problems: &mut Vec<FieldProblem>,
 ) -> Option<T> {
     let read = document.take(field)?.draft::<T>();
-    match read.and_then(|draft| draft.judge(Vec::new())) {
+    match read.and_then(|draft| draft.into_result(Vec::new())) {
         Ok(value) => Some(value),
         Err(found) => {
             problems.extend(found.into_iter().map(|one| FieldProblem::new(field, one.rule)));

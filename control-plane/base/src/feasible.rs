@@ -6,10 +6,10 @@
 use hyperverge_control_core::heartbeat;
 use hyperverge_control_core::secrets::named::is_reference;
 use hyperverge_protocol::expression::Expression;
-use hyperverge_protocol::limits::ASSERTIONS;
+use hyperverge_protocol::limits::MAX_ASSERTIONS;
 use hyperverge_protocol::monitor::{MonitorSpec, TlsOptions};
 use hyperverge_protocol::problem::FieldProblem;
-use hyperverge_trust::{PemError, Roots, certificates};
+use hyperverge_trust::{PemError, Roots, parse_certificates};
 use rustls::crypto::ring::default_provider;
 use rustls::sign::CertifiedKey;
 use rustls::{Error, InconsistentKeys};
@@ -30,13 +30,13 @@ pub fn problems(spec: &MonitorSpec, stored: Option<&MonitorSpec>) -> Vec<FieldPr
         found.extend(authorities(&spec.tls));
     }
 
-    for (index, source) in spec.assert.iter().enumerate().take(ASSERTIONS) {
+    for (index, source) in spec.assert.iter().enumerate().take(MAX_ASSERTIONS) {
         let is_new = stored.is_none_or(|stored| !stored.assert.contains(source));
         if !is_new {
             continue;
         }
         let expression = Expression::parse(source, spec.kind).ok();
-        let rule = expression.and_then(|expression| expression.pointless());
+        let rule = expression.and_then(|expression| expression.find_type_mismatch());
         let field = format!("assert[{index}]");
         found.extend(rule.map(|rule| FieldProblem::new(field, rule.to_string())));
     }
@@ -50,7 +50,7 @@ pub fn key_problems(spec: &MonitorSpec) -> Vec<FieldProblem> {
 
 fn own_certificate(tls: &TlsOptions) -> Option<FieldProblem> {
     let (certificate, key) = (tls.certificate.as_ref()?, tls.key.as_ref()?);
-    let chain = certificates(certificate.as_bytes())?;
+    let chain = parse_certificates(certificate.as_bytes())?;
     let usable = "must be an unencrypted key of RSA, ECDSA (P-256, P-384) or Ed25519";
     let Ok(key) = PrivateKeyDer::from_pem_slice(key.as_bytes()) else {
         return Some(FieldProblem::new("tls.key", usable));
@@ -70,11 +70,11 @@ fn own_certificate(tls: &TlsOptions) -> Option<FieldProblem> {
 
 fn authorities(tls: &TlsOptions) -> Option<FieldProblem> {
     match Roots::default().with_pem(tls.ca.as_ref()?.as_bytes()) {
-        Err(PemError::Authority { number, .. }) => {
+        Err(PemError::InvalidCa { number, .. }) => {
             let rule = format!("must hold authorities only; certificate {number} cannot be one");
             Some(FieldProblem::new("tls.ca", rule))
         }
         // The number of certificates is validated elsewhere.
-        Err(PemError::Count) | Ok(_) => None,
+        Err(PemError::InvalidCount) | Ok(_) => None,
     }
 }

@@ -4,13 +4,13 @@
 //! rather than whole structs, and never log secrets or bodies.
 
 use crate::settings::{LogFormat, LogSettings};
-use hyperverge_logging::{Format, Logging, LoggingError};
+use hyperverge_logging::{Format, LoggingGuard, LoggingError};
 
 /// Initialises logging, which stays active until the returned guard is dropped.
 ///
 /// # Errors
 /// Fails if the log level is invalid or logging is already initialised.
-pub fn install(settings: &LogSettings) -> Result<Logging, LoggingError> {
+pub fn install(settings: &LogSettings) -> Result<LoggingGuard, LoggingError> {
     let format = match settings.format {
         LogFormat::Json => Format::Json,
         LogFormat::Text => Format::Text,

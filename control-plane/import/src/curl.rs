@@ -38,7 +38,7 @@ fn command(source: &str) -> Result<String> {
     let mut bytes = Vec::new();
     input.take(INPUT_BYTES + 1).read_to_end(&mut bytes).context("reading the command")?;
     if bytes.len() as u64 > INPUT_BYTES {
-        bail!("the command {}", curl::CurlRule::Length);
+        bail!("the command {}", curl::CurlError::Length);
     }
     Ok(file::decoded(&bytes))
 }

@@ -8,7 +8,7 @@ use super::resource::{self, StatusPage};
 use super::valid;
 use crate::name::UniqueNames;
 pub(super) use crate::name::slug;
-use hyperverge_protocol::limits::TITLE_CHARS;
+use hyperverge_protocol::limits::MAX_TITLE_CHARS;
 use hyperverge_protocol::redaction::excerpt;
 use serde::de::DeserializeOwned;
 use serde_json::{Value, json};
@@ -182,7 +182,7 @@ impl Imported {
 
 /// Returns the monitor's original name for use as its title, unless the slug is identical.
 pub(super) fn free_title(text: &str) -> Option<String> {
-    let line = excerpt(text.trim(), TITLE_CHARS - 1);
+    let line = excerpt(text.trim(), MAX_TITLE_CHARS - 1);
     (!line.is_empty() && line != slug(text)).then_some(line)
 }
 

@@ -34,7 +34,7 @@ pub(super) fn make(draft: &mut Draft) -> Result<(), String> {
 fn lower_to_limits(draft: &mut Draft) {
     let Draft { spec, left_out, variables, .. } = draft;
     lower(&mut spec.interval, Span(spec.kind.longest_interval()), "interval", left_out);
-    lower(&mut spec.http.redirects, limits::REDIRECTS, "http.redirects", left_out);
+    lower(&mut spec.http.redirects, limits::MAX_REDIRECTS, "http.redirects", left_out);
     lower(&mut spec.policy.fail_after, limits::STREAK_MAX, "policy.fail_after", left_out);
     lower(&mut spec.policy.recover_after, limits::STREAK_MAX, "policy.recover_after", left_out);
     if let Some(timeout) = &mut spec.timeout {
@@ -75,10 +75,10 @@ fn lower<T: Ord + std::fmt::Display>(
 fn remove_invalid_lists(draft: &mut Draft) {
     let Draft { spec, left_out, has_variables, .. } = draft;
     let fits = |text: &str| {
-        (1..=limits::NAME_BYTES).contains(&text.len()) && !text.contains(char::is_control)
+        (1..=limits::MAX_NAME_BYTES).contains(&text.len()) && !text.contains(char::is_control)
     };
     for (name, _) in spec.labels.extract_if(.., |name, value| !fits(name) || !fits(value)) {
-        let most = limits::NAME_BYTES;
+        let most = limits::MAX_NAME_BYTES;
         left_out.push(format!("the label `{name}`: it must have 1 to {most} bytes on one line"));
     }
 
@@ -86,14 +86,14 @@ fn remove_invalid_lists(draft: &mut Draft) {
     spec.assert.retain(|source| {
         let rule = match Expression::parse(source, spec.kind) {
             _ if *has_variables && has_variable(source) => None,
-            Ok(expression) => expression.pointless().map(|rule| rule.to_string()),
+            Ok(expression) => expression.find_type_mismatch().map(|rule| rule.to_string()),
             Err(rule) => Some(rule.to_string()),
         };
         lost.extend(rule.iter().map(|rule| format!("the assertion `{source}`: it {rule}")));
         rule.is_none()
     });
 
-    let most = limits::ASSERTIONS;
+    let most = limits::MAX_ASSERTIONS;
     let beyond = spec.assert.split_off(spec.assert.len().min(most)).into_iter();
     lost.extend(beyond.map(|source| format!("the assertion `{source}`: a monitor has {most}")));
     lost.iter().for_each(|what| draft.pause(what));

@@ -11,7 +11,7 @@ use hyperverge_control_services::shared::Shared;
 use hyperverge_control_store::trials::{self, UnsignedTrial};
 use hyperverge_protocol::envelope::{self, Purpose};
 use hyperverge_protocol::identity::{Fingerprint, IdentityError};
-use hyperverge_protocol::monitor::{for_agents, sends_traceparent};
+use hyperverge_protocol::monitor::{to_agent_json, sends_traceparent};
 use hyperverge_protocol::wire::TrialOrder;
 use prost::Message;
 
@@ -44,7 +44,7 @@ fn sign(order: &UnsignedTrial, key: &SigningKey) -> Result<Vec<u8>, IdentityErro
         agent_id: Bytes::copy_from_slice(agent.as_bytes()),
         trial_id: Bytes::copy_from_slice(order.id.as_bytes()),
         region: order.region.clone(),
-        spec_json: for_agents(spec.to_string()).into(),
+        spec_json: to_agent_json(spec.to_string()).into(),
         traceparent: sends_traceparent(&spec),
         expires_ms: order.expires_at.as_millis(),
         preview: order.preview,

@@ -7,7 +7,7 @@ use hyperverge_control_base::clock;
 use hyperverge_control_base::keys::{self, KeyFile, KeyKind, KeyState, Seed, hexadecimal_lines};
 use hyperverge_control_base::settings::Settings;
 use hyperverge_control_store::{Store, key_fingerprints, key_holders};
-use hyperverge_protocol::identity::KEYS_OF_A_KIND;
+use hyperverge_protocol::identity::MAX_KEYS_PER_KIND;
 use rand::RngExt;
 
 pub(super) async fn rotate(
@@ -26,8 +26,8 @@ pub(super) async fn rotate(
         seeds.push(*seed.with_context(missing)?);
     }
     ensure!(
-        seeds.len() < KEYS_OF_A_KIND,
-        "there are {KEYS_OF_A_KIND} {kind} keys; run `keys retire {kind}` first"
+        seeds.len() < MAX_KEYS_PER_KIND,
+        "there are {MAX_KEYS_PER_KIND} {kind} keys; run `keys retire {kind}` first"
     );
 
     let next: Seed = clock::rng().random();

@@ -309,7 +309,7 @@ pub async fn replace(
 
     // Redact before comparing, because the stored specification is redacted too.
     let shown = hyperverge_control_core::secrets::redact(spec);
-    if get(tx, organisation, id).await?.is_some_and(|old| !old.spec.has_target_of(&shown)) {
+    if get(tx, organisation, id).await?.is_some_and(|old| !old.spec.has_same_target(&shown)) {
         tx.execute(RETARGET, params![organisation, id, revision]).await?;
         let series = super::series::of_monitor(tx, organisation, id, None).await?;
         super::latency::bands::mark(tx, series.iter().map(|it| it.id).collect()).await?;

@@ -1,49 +1,49 @@
 //! Splits a command into words using bash's quoting rules, without expanding variables or running
 //! commands.
 
-use super::shell::{REST, Words};
-use super::{CurlRule, report};
+use super::shell::{TRAILING_INPUT_WARNING, SplitCommand};
+use super::{CurlError, record_omission};
 use std::str::Chars;
 
-const VARIABLE: &str = "the value of a shell variable or command: the monitor has its plain text";
-const BINARY: &str = "bytes that are not UTF-8: the monitor has them as Latin-1 characters";
+const VARIABLE_WARNING: &str = "the value of a shell variable or command: the monitor has its plain text";
+const INVALID_UTF8_WARNING: &str = "bytes that are not UTF-8: the monitor has them as Latin-1 characters";
 
-struct Reader<'a> {
+struct Lexer<'a> {
     chars: Chars<'a>,
     /// The current word, or `None` between words. Stored as bytes because `$'…'` can encode one
     /// character as several byte escapes.
     word: Option<Vec<u8>>,
-    found: Words,
+    output: SplitCommand,
 }
 
-pub(super) fn split(command: &str) -> Result<Words, CurlRule> {
-    let mut reader = Reader { chars: command.chars(), word: None, found: Words::default() };
-    while let Some(c) = reader.chars.next() {
+pub(super) fn split(command: &str) -> Result<SplitCommand, CurlError> {
+    let mut lexer = Lexer { chars: command.chars(), word: None, output: SplitCommand::default() };
+    while let Some(c) = lexer.chars.next() {
         match c {
-            '\'' => reader.single_quoted()?,
-            '"' => reader.double_quoted()?,
-            '$' if reader.skip("'") => reader.dollar_quoted()?,
-            '\\' => reader.escaped(),
-            '#' if reader.word.is_none() => drop(reader.chars.find(|c| *c == '\n')),
+            '\'' => lexer.read_single_quoted()?,
+            '"' => lexer.read_double_quoted()?,
+            '$' if lexer.consume_prefix("'") => lexer.read_ansi_c_quoted()?,
+            '\\' => lexer.read_escape(),
+            '#' if lexer.word.is_none() => drop(lexer.chars.find(|c| *c == '\n')),
             ';' | '&' | '|' | '<' | '>' => break,
             // A newline only ends the command if another `curl` follows, because trailing
             // backslashes are often lost when pasting.
-            '\n' if reader.chars.as_str().trim_start().starts_with("curl ") => break,
-            _ if c.is_whitespace() => reader.end_word(),
-            _ => reader.push_expandable(c),
+            '\n' if lexer.chars.as_str().trim_start().starts_with("curl ") => break,
+            _ if c.is_whitespace() => lexer.end_word(),
+            _ => lexer.push_expandable(c),
         }
     }
 
-    reader.end_word();
-    if !reader.chars.as_str().trim().is_empty() {
-        report(&mut reader.found.left_out, REST);
+    lexer.end_word();
+    if !lexer.chars.as_str().trim().is_empty() {
+        record_omission(&mut lexer.output.omitted, TRAILING_INPUT_WARNING);
     }
-    Ok(reader.found)
+    Ok(lexer.output)
 }
 
-impl Reader<'_> {
-    fn skip(&mut self, text: &str) -> bool {
-        let Some(rest) = self.chars.as_str().strip_prefix(text) else { return false };
+impl Lexer<'_> {
+    fn consume_prefix(&mut self, prefix: &str) -> bool {
+        let Some(rest) = self.chars.as_str().strip_prefix(prefix) else { return false };
         self.chars = rest.chars();
         true
     }
@@ -54,9 +54,9 @@ impl Reader<'_> {
 
     /// Appends `c` to the current word, recording a warning if bash would start an expansion there.
     fn push_expandable(&mut self, c: char) {
-        let begins_name = |c: char| c.is_ascii_alphabetic() || "_{(".contains(c);
-        if c == '`' || (c == '$' && self.chars.as_str().starts_with(begins_name)) {
-            report(&mut self.found.left_out, VARIABLE);
+        let starts_expansion = |c: char| c.is_ascii_alphabetic() || "_{(".contains(c);
+        if c == '`' || (c == '$' && self.chars.as_str().starts_with(starts_expansion)) {
+            record_omission(&mut self.output.omitted, VARIABLE_WARNING);
         }
         self.push(c);
     }
@@ -70,13 +70,13 @@ impl Reader<'_> {
             word.extend(chunk.invalid().iter().copied().map(char::from));
         }
         if word.len() != bytes.len() {
-            report(&mut self.found.left_out, BINARY);
+            record_omission(&mut self.output.omitted, INVALID_UTF8_WARNING);
         }
-        self.found.words.push(word);
+        self.output.words.push(word);
     }
 
     /// Reads the escaped character or line continuation after an unquoted backslash.
-    fn escaped(&mut self) {
+    fn read_escape(&mut self) {
         let rest = self.chars.as_str().trim_start_matches([' ', '\t', '\r']);
         // Also accept a backslash and a space between words as a continuation, because single-line
         // input fields replace newlines with spaces.
@@ -87,51 +87,51 @@ impl Reader<'_> {
         }
     }
 
-    fn single_quoted(&mut self) -> Result<(), CurlRule> {
-        let (text, rest) = self.chars.as_str().split_once('\'').ok_or(CurlRule::Quote)?;
+    fn read_single_quoted(&mut self) -> Result<(), CurlError> {
+        let (text, rest) = self.chars.as_str().split_once('\'').ok_or(CurlError::Quote)?;
         self.word.get_or_insert_default().extend(text.as_bytes());
         self.chars = rest.chars();
         Ok(())
     }
 
-    fn double_quoted(&mut self) -> Result<(), CurlRule> {
+    fn read_double_quoted(&mut self) -> Result<(), CurlError> {
         self.word.get_or_insert_default();
         loop {
-            match self.chars.next().ok_or(CurlRule::Quote)? {
+            match self.chars.next().ok_or(CurlError::Quote)? {
                 '"' => return Ok(()),
-                '\\' if self.skip("\n") || self.skip("\r\n") => {}
-                '\\' if self.chars.as_str().starts_with(['$', '`', '"', '\\']) => self.escaped(),
+                '\\' if self.consume_prefix("\n") || self.consume_prefix("\r\n") => {}
+                '\\' if self.chars.as_str().starts_with(['$', '`', '"', '\\']) => self.read_escape(),
                 c => self.push_expandable(c),
             }
         }
     }
 
-    fn dollar_quoted(&mut self) -> Result<(), CurlRule> {
+    fn read_ansi_c_quoted(&mut self) -> Result<(), CurlError> {
         self.word.get_or_insert_default();
         loop {
-            match self.chars.next().ok_or(CurlRule::Quote)? {
+            match self.chars.next().ok_or(CurlError::Quote)? {
                 '\'' => return Ok(()),
-                '\\' => self.dollar_escape(),
+                '\\' => self.read_ansi_c_escape(),
                 c => self.push(c),
             }
         }
     }
 
-    fn dollar_escape(&mut self) {
-        if let Some(code) = self.number("x", 16, 2).or_else(|| self.number("", 8, 3)) {
+    fn read_ansi_c_escape(&mut self) {
+        if let Some(code) = self.read_number("x", 16, 2).or_else(|| self.read_number("", 8, 3)) {
             return self.word.get_or_insert_default().push(code as u8);
         }
-        if let Some(mut code) = self.number("u", 16, 4).or_else(|| self.number("U", 16, 8)) {
+        if let Some(mut code) = self.read_number("u", 16, 4).or_else(|| self.read_number("U", 16, 8)) {
             // Browsers encode emoji as UTF-16 surrogate pairs.
             if (0xd800..0xdc00).contains(&code)
-                && let Some(low) = self.number("\\u", 16, 4)
+                && let Some(low) = self.read_number("\\u", 16, 4)
             {
                 code = 0x10000 + ((code & 0x3ff) << 10) + (low & 0x3ff);
             }
             return self.push(char::from_u32(code).unwrap_or(char::REPLACEMENT_CHARACTER));
         }
 
-        let meant = match self.chars.clone().next() {
+        let unescaped = match self.chars.clone().next() {
             Some('n') => '\n',
             Some('r') => '\r',
             Some('t') => '\t',
@@ -144,14 +144,14 @@ impl Reader<'_> {
             _ => return self.push('\\'),
         };
         self.chars.next();
-        self.push(meant);
+        self.push(unescaped);
     }
 
     /// Reads `prefix` followed by up to `max_digits` digits. Consumes nothing if the input doesn't
     /// match.
-    fn number(&mut self, prefix: &str, radix: u32, digits: usize) -> Option<u32> {
+    fn read_number(&mut self, prefix: &str, radix: u32, max_digits: usize) -> Option<u32> {
         let rest = self.chars.as_str().strip_prefix(prefix)?;
-        let length = rest.chars().take(digits).take_while(|c| c.is_digit(radix)).count();
+        let length = rest.chars().take(max_digits).take_while(|c| c.is_digit(radix)).count();
         let number = u32::from_str_radix(&rest[..length], radix).ok()?;
         self.chars = rest[length..].chars();
         Some(number)
@@ -163,7 +163,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn quotes_and_escapes_give_the_words_of_bash() {
+    fn splits_quotes_and_escapes_like_bash() {
         for (command, words) in [
             (r#"a 'b "c' "d 'e" f\ g ''"#, &["a", "b \"c", "d 'e", "f g", ""][..]),
             (r#"'it'\''s' "\$1 \" \\ \n""#, &["it's", r#"$1 " \ \n"#]),
@@ -171,31 +171,31 @@ mod tests {
             (r"$'a\r\n\'\\\041\u0021\x21\q'", &["a\r\n'\\!!!\\q"]),
             (r"$'\xc3\xa4 \ud83e\uddc0 \U0001F9C0'", &["ä 🧀 🧀"]),
         ] {
-            let found = split(command).expect(command);
-            assert_eq!(found.words, words, "{command}");
-            assert!(found.left_out.is_empty(), "{command}");
+            let parsed = split(command).expect(command);
+            assert_eq!(parsed.words, words, "{command}");
+            assert!(parsed.omitted.is_empty(), "{command}");
         }
     }
 
     #[test]
-    fn variables_binary_bytes_and_further_commands_are_reported() {
-        for (command, word, line) in [
-            (r#""$(cat key) $KEY""#, "$(cat key) $KEY", VARIABLE),
-            (r"$'K\xe4se'", "Käse", BINARY),
-            ("a | jq .", "a", REST),
-            ("a ;\ncurl b", "a", REST),
-            ("a\ncurl b", "a", REST),
+    fn variables_invalid_utf8_and_extra_commands_are_reported() {
+        for (command, word, warning) in [
+            (r#""$(cat key) $KEY""#, "$(cat key) $KEY", VARIABLE_WARNING),
+            (r"$'K\xe4se'", "Käse", INVALID_UTF8_WARNING),
+            ("a | jq .", "a", TRAILING_INPUT_WARNING),
+            ("a ;\ncurl b", "a", TRAILING_INPUT_WARNING),
+            ("a\ncurl b", "a", TRAILING_INPUT_WARNING),
         ] {
-            let found = split(command).expect(command);
-            assert_eq!(found.words, [word]);
-            assert_eq!(found.left_out, [line]);
+            let parsed = split(command).expect(command);
+            assert_eq!(parsed.words, [word]);
+            assert_eq!(parsed.omitted, [warning]);
         }
     }
 
     #[test]
-    fn an_open_quote_is_refused() {
+    fn unterminated_quote_is_rejected() {
         for command in ["'a", "\"a", "$'a", r"$'a\'", "\"a\\"] {
-            assert_eq!(split(command).err(), Some(CurlRule::Quote), "{command}");
+            assert_eq!(split(command).err(), Some(CurlError::Quote), "{command}");
         }
     }
 }

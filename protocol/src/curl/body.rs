@@ -29,7 +29,7 @@ impl Body {
 
 /// URL-encodes a field given as `content`, `=content` or `name=content`. The name is assumed to be
 /// encoded already.
-pub(super) fn encoded(field: &str) -> String {
+pub(super) fn url_encode_field(field: &str) -> String {
     let (name, content) = field.split_once('=').unwrap_or(("", field));
     let content: String = byte_serialize(content.as_bytes()).collect();
     if name.is_empty() { content } else { format!("{name}={content}") }

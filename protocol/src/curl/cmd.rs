@@ -3,18 +3,18 @@
 //! As on Windows, there are two passes: the first removes caret escapes, and the second splits the
 //! result at unquoted spaces.
 
-use super::CurlRule;
-use super::shell::{REST, Words};
+use super::CurlError;
+use super::shell::{TRAILING_INPUT_WARNING, SplitCommand};
 
-pub(super) fn split(command: &str) -> Result<Words, CurlRule> {
+pub(super) fn split(command: &str) -> Result<SplitCommand, CurlError> {
     let command = command.replace("\r\n", "\n");
-    let (line, rest) = without_carets(&command);
-    let left_out = Vec::from_iter((!rest.trim().is_empty()).then(|| REST.to_owned()));
-    Ok(Words { words: words(&line)?, left_out })
+    let (line, rest) = unescape_carets(&command);
+    let omitted = Vec::from_iter((!rest.trim().is_empty()).then(|| TRAILING_INPUT_WARNING.to_owned()));
+    Ok(SplitCommand { words: split_words(&line)?, omitted })
 }
 
 /// Removes caret escapes from the first command. Returns that command and the remaining input.
-fn without_carets(command: &str) -> (String, &str) {
+fn unescape_carets(command: &str) -> (String, &str) {
     let (mut line, mut chars, mut is_quoted) = (String::new(), command.chars(), false);
     while let Some(c) = chars.next() {
         match c {
@@ -33,7 +33,7 @@ fn without_carets(command: &str) -> (String, &str) {
     (line, chars.as_str())
 }
 
-fn words(line: &str) -> Result<Vec<String>, CurlRule> {
+fn split_words(line: &str) -> Result<Vec<String>, CurlError> {
     let (mut words, mut word) = (Vec::new(), None::<String>);
     let (mut chars, mut is_quoted) = (line.chars().peekable(), false);
     while let Some(c) = chars.next() {
@@ -51,7 +51,7 @@ fn words(line: &str) -> Result<Vec<String>, CurlRule> {
         }
     }
     words.extend(word);
-    if is_quoted { Err(CurlRule::Quote) } else { Ok(words) }
+    if is_quoted { Err(CurlError::Quote) } else { Ok(words) }
 }
 
 #[cfg(test)]
@@ -59,22 +59,22 @@ mod tests {
     use super::*;
 
     #[test]
-    fn carets_and_quotes_give_the_words_that_the_browser_meant() {
+    fn parses_browser_generated_caret_escapes() {
         for (command, expected) in [
             ("^\"a^&b=^%^2F^\" ^\r\n  -k", &["a&b=%2F", "-k"][..]),
             (r#"^"^{^\^"a^\^":^\^"b^\^\n^\^"^}^""#, &[r#"{"a":"b\n"}"#]),
             ("^\"one^\n\ntwo^\"", &["one\ntwo"]),
             (r#""a&b^c" "{""a"":1}" """#, &["a&b^c", r#"{"a":1}"#, ""]),
         ] {
-            let found = split(command).expect(command);
-            assert_eq!(found.words, expected, "{command}");
-            assert!(found.left_out.is_empty(), "{command}");
+            let parsed = split(command).expect(command);
+            assert_eq!(parsed.words, expected, "{command}");
+            assert!(parsed.omitted.is_empty(), "{command}");
         }
     }
 
     #[test]
-    fn a_second_command_is_reported_and_an_open_quote_refused() {
-        assert_eq!(split("^\"a^\" &\ncurl ^\"b^\"").expect("words").left_out, [REST]);
-        assert_eq!(split("^\"a").err(), Some(CurlRule::Quote));
+    fn extra_command_is_reported_and_unterminated_quote_rejected() {
+        assert_eq!(split("^\"a^\" &\ncurl ^\"b^\"").expect("words").omitted, [TRAILING_INPUT_WARNING]);
+        assert_eq!(split("^\"a").err(), Some(CurlError::Quote));
     }
 }

@@ -29,7 +29,7 @@ use request::Request;
 /// Maximum length of a command, which allows for the largest request body after escaping.
 pub const COMMAND_BYTES: usize = 256 * 1024;
 /// Maximum number of options and URLs in a command.
-const ARGUMENTS: usize = 512;
+const MAX_ARGUMENTS: usize = 512;
 
 /// A valid monitor, along with the parts of the command that couldn't be converted.
 #[derive(Debug, Clone, PartialEq, Eq)]
@@ -42,10 +42,10 @@ pub struct Conversion {
 
 /// The reason a command was rejected. The message is written to follow the words "the command".
 #[derive(Debug, Clone, PartialEq, Eq, thiserror::Error)]
-pub enum CurlRule {
+pub enum CurlError {
     #[error("must be at most {COMMAND_BYTES} bytes")]
     Length,
-    #[error("must have at most {ARGUMENTS} options")]
+    #[error("must have at most {MAX_ARGUMENTS} options")]
     Arguments,
     #[error("must begin with curl. In a browser, choose \"Copy as cURL\"")]
     NotCurl,
@@ -65,22 +65,26 @@ pub enum CurlRule {
 }
 
 /// Converts a curl command written for bash or the Windows command prompt to a monitor.
-pub fn convert(command: &str) -> Result<Conversion, CurlRule> {
+pub fn convert(command: &str) -> Result<Conversion, CurlError> {
     if command.len() > COMMAND_BYTES {
-        return Err(CurlRule::Length);
+        return Err(CurlError::Length);
     }
-    let shell::Words { words, left_out } = shell::split(command)?;
-    let mut request = Request { left_out, ..Request::default() };
-    for argument in options::read(&words)? {
-        request.add(argument)?;
+    let shell::SplitCommand { words, omitted } = shell::split(command)?;
+    let mut request = Request { omitted, ..Request::default() };
+    for argument in options::parse(&words)? {
+        request.apply_argument(argument)?;
     }
     monitor::build(request)
 }
 
 /// Adds `description` to the list of omitted items, unless it is already present.
-fn report(left_out: &mut Vec<String>, what: impl Into<String>) {
-    let what = what.into();
-    if !left_out.contains(&what) {
-        left_out.push(what);
+fn record_omission(omitted: &mut Vec<String>, description: impl Into<String>) {
+    let description = description.into();
+    if !omitted.contains(&description) {
+        omitted.push(description);
     }
 }
+
+// Aliases that keep code written for earlier releases compiling.
+#[doc(hidden)]
+pub use self::{CurlError as CurlRule};

@@ -1,59 +1,59 @@
 //! Builds a monitor from a parsed curl request.
 
 use super::request::Request;
-use super::{Conversion, CurlRule, report};
+use super::{Conversion, CurlError, record_omission};
 use crate::duration::Span;
-use crate::limits::{NAME_BYTES, REDIRECTS, TIMEOUT_MAX, TIMEOUT_MIN};
+use crate::limits::{MAX_NAME_BYTES, MAX_REDIRECTS, TIMEOUT_MAX, TIMEOUT_MIN};
 use crate::monitor::{Method, MonitorSpec};
 use percent_encoding::{NON_ALPHANUMERIC, percent_decode_str, utf8_percent_encode};
 use serde_json::json;
 use url::Url;
 
 /// Maximum length of a word from the URL path that can be used in the monitor's name.
-const WORD_BYTES: usize = 16;
+const MAX_NAME_WORD_BYTES: usize = 16;
 
-pub(super) fn build(mut request: Request<'_>) -> Result<Conversion, CurlRule> {
+pub(super) fn build(mut request: Request<'_>) -> Result<Conversion, CurlError> {
     if request.is_get {
         request.query.extend(request.body.text.take());
     }
-    let mut url = url(&mut request)?;
-    let auth = request.credentials.auth(&url, &mut request.headers, &mut request.left_out);
-    url.set_username("").and_then(|()| url.set_password(None)).map_err(|()| CurlRule::Url)?;
+    let mut url = build_url(&mut request)?;
+    let auth = request.credentials.to_auth(&url, &mut request.headers, &mut request.omitted);
+    url.set_username("").and_then(|()| url.set_password(None)).map_err(|()| CurlError::Url)?;
 
-    let least = json!({ "name": name(&url), "target": url.as_str() });
-    let mut monitor: MonitorSpec = serde_json::from_value(least).map_err(|_| CurlRule::Url)?;
+    let minimal_spec = json!({ "name": monitor_name(&url), "target": url.as_str() });
+    let mut monitor: MonitorSpec = serde_json::from_value(minimal_spec).map_err(|_| CurlError::Url)?;
     monitor.http.auth = auth;
-    monitor.http.method = method(&request)?;
+    monitor.http.method = infer_method(&request)?;
     set_body(&mut request, &mut monitor);
     set_limits(&mut request, &mut monitor);
     monitor.http.verify = !request.is_insecure;
     monitor.http.compression = request.is_compressed;
     monitor.http.version = request.version;
-    monitor.http.proxy = request.proxy.as_deref().map(|text| proxy(text, request.proxy_user));
+    monitor.http.proxy = request.proxy.as_deref().map(|text| proxy_url(text, request.proxy_user));
     monitor.network.family = request.family;
 
-    let Request { headers, mut left_out, .. } = request;
-    headers.add_to(&mut monitor, &mut left_out);
+    let Request { headers, mut omitted, .. } = request;
+    headers.apply_to(&mut monitor, &mut omitted);
 
-    let rules: Vec<String> =
-        monitor.check().iter().map(|one| format!("`{}` {}", one.field, one.rule)).collect();
-    if !rules.is_empty() {
-        return Err(CurlRule::Monitor(rules.join("; ")));
+    let errors: Vec<String> =
+        monitor.check().iter().map(|error| format!("`{}` {}", error.field, error.rule)).collect();
+    if !errors.is_empty() {
+        return Err(CurlError::Monitor(errors.join("; ")));
     }
-    Ok(Conversion { monitor, left_out })
+    Ok(Conversion { monitor, left_out: omitted })
 }
 
-fn url(request: &mut Request<'_>) -> Result<Url, CurlRule> {
+fn build_url(request: &mut Request<'_>) -> Result<Url, CurlError> {
     // Prefer a URL with a scheme, because an unknown option's value is indistinguishable from a URL
     // without one.
     let absolute = request.urls.iter().find(|url| url.contains("://"));
     let mut text = match (absolute, request.urls.first()) {
         (Some(url), _) => (*url).to_owned(),
         (None, Some(url)) if !url.starts_with('/') => format!("http://{url}"),
-        (None, _) => return Err(CurlRule::Url),
+        (None, _) => return Err(CurlError::Url),
     };
     if request.urls.len() > 1 {
-        report(&mut request.left_out, "further URLs, or words that belong to no known option");
+        record_omission(&mut request.omitted, "further URLs, or words that belong to no known option");
     }
     if !request.is_url_literal {
         for bracket in ["[", "]", "{", "}"] {
@@ -62,11 +62,11 @@ fn url(request: &mut Request<'_>) -> Result<Url, CurlRule> {
     }
 
     let url = Url::parse(&text).ok().filter(|url| matches!(url.scheme(), "http" | "https"));
-    let mut url = url.ok_or(CurlRule::Url)?;
+    let mut url = url.ok_or(CurlError::Url)?;
     url.set_fragment(None);
     if !request.query.is_empty() {
-        let own = url.query().filter(|query| !query.is_empty()).map(str::to_owned);
-        let parts: Vec<String> = own.into_iter().chain(request.query.drain(..)).collect();
+        let existing_query = url.query().filter(|query| !query.is_empty()).map(str::to_owned);
+        let parts: Vec<String> = existing_query.into_iter().chain(request.query.drain(..)).collect();
         url.set_query(Some(&parts.join("&")));
     }
     Ok(url)
@@ -74,28 +74,28 @@ fn url(request: &mut Request<'_>) -> Result<Url, CurlRule> {
 
 /// Derives a monitor name from the host and path, stopping at the first segment that looks like an
 /// ID or a secret.
-fn name(url: &Url) -> String {
+fn monitor_name(url: &Url) -> String {
     let is_word = |word: &str| {
         let letters = word.trim_end_matches(|c: char| c.is_ascii_digit());
-        word.len() <= WORD_BYTES
+        word.len() <= MAX_NAME_WORD_BYTES
             && word.len() - letters.len() <= 2
             && letters.bytes().all(|b| b.is_ascii_lowercase())
     };
-    let is_plain = |part: &&str| part.split(['-', '_', '.']).all(is_word);
+    let is_readable = |segment: &&str| segment.split(['-', '_', '.']).all(is_word);
 
-    let parts = url.host_str().into_iter().chain(url.path().split('/').take_while(is_plain));
+    let parts = url.host_str().into_iter().chain(url.path().split('/').take_while(is_readable));
     let words = parts.flat_map(|part| part.split(|c: char| !c.is_ascii_alphanumeric()));
     let mut name = words.filter(|word| !word.is_empty()).collect::<Vec<_>>().join("-");
-    name.truncate(NAME_BYTES);
+    name.truncate(MAX_NAME_BYTES);
     name.trim_end_matches('-').to_owned()
 }
 
-fn method(request: &Request<'_>) -> Result<Method, CurlRule> {
+fn infer_method(request: &Request<'_>) -> Result<Method, CurlError> {
     let body = &request.body;
     Ok(match request.method {
-        Some(word) => {
-            let word = json!(word.to_ascii_uppercase());
-            serde_json::from_value(word).map_err(|_| CurlRule::Method)?
+        Some(verb) => {
+            let value = json!(verb.to_ascii_uppercase());
+            serde_json::from_value(value).map_err(|_| CurlError::Method)?
         }
         None if request.is_head => Method::Head,
         None if request.is_get => Method::Get,
@@ -106,10 +106,10 @@ fn method(request: &Request<'_>) -> Result<Method, CurlRule> {
 }
 
 fn set_body(request: &mut Request<'_>, monitor: &mut MonitorSpec) {
-    let Request { body, headers, left_out, .. } = request;
+    let Request { body, headers, omitted, .. } = request;
     if body.is_incomplete || body.is_upload {
         monitor.enabled = false;
-        report(left_out, "data without which the request is wrong. The monitor is paused");
+        record_omission(omitted, "data without which the request is wrong. The monitor is paused");
     }
     if body.is_json {
         headers.set_default("Accept", "application/json");
@@ -119,8 +119,8 @@ fn set_body(request: &mut Request<'_>, monitor: &mut MonitorSpec) {
     if matches!(monitor.http.method, Method::Get | Method::Head) {
         let method = monitor.http.method.as_str();
         monitor.enabled = false;
-        return report(
-            left_out,
+        return record_omission(
+            omitted,
             format!("its body, because a {method} request has none. The monitor is paused"),
         );
     }
@@ -131,35 +131,35 @@ fn set_body(request: &mut Request<'_>, monitor: &mut MonitorSpec) {
 }
 
 fn set_limits(request: &mut Request<'_>, monitor: &mut MonitorSpec) {
-    match request.most_redirects.map(u8::try_from) {
+    match request.max_redirects.map(u8::try_from) {
         _ if !request.follows_redirects => monitor.http.redirects = 0,
         None => {}
-        Some(Ok(most)) if most <= REDIRECTS => monitor.http.redirects = most,
+        Some(Ok(max)) if max <= MAX_REDIRECTS => monitor.http.redirects = max,
         Some(_) => {
-            monitor.http.redirects = REDIRECTS;
-            report(&mut request.left_out, format!("`--max-redirs`: it is {REDIRECTS} instead"));
+            monitor.http.redirects = MAX_REDIRECTS;
+            record_omission(&mut request.omitted, format!("`--max-redirs`: it is {MAX_REDIRECTS} instead"));
         }
     }
 
-    if let Some(wanted) = request.timeout {
-        let allowed = wanted.clamp(TIMEOUT_MIN, TIMEOUT_MAX);
-        let timeout = Span::from_millis((allowed.as_secs_f64() * 1000.0).round() as u64);
-        if allowed != wanted {
-            report(&mut request.left_out, format!("`--max-time`: it is {timeout} instead"));
+    if let Some(requested) = request.timeout {
+        let clamped = requested.clamp(TIMEOUT_MIN, TIMEOUT_MAX);
+        let timeout = Span::from_millis((clamped.as_secs_f64() * 1000.0).round() as u64);
+        if clamped != requested {
+            record_omission(&mut request.omitted, format!("`--max-time`: it is {timeout} instead"));
         }
         monitor.timeout = Some(timeout);
     }
 }
 
 /// Builds a full proxy URL, filling in curl's default scheme and port.
-fn proxy(text: &str, user: Option<&str>) -> String {
+fn proxy_url(text: &str, user: Option<&str>) -> String {
     let (scheme, rest) = text.split_once("://").unwrap_or(("http", text));
     // `socks5h` is equivalent to `socks5` here, because checks always let the proxy resolve names.
     let scheme = if scheme == "socks5h" { "socks5" } else { scheme };
     let rest = rest.trim_end_matches('/');
-    let (own_user, host) = rest.rsplit_once('@').map_or((None, rest), |(a, b)| (Some(a), b));
-    let login = user.or(own_user).map(|login| {
-        let parts = login.splitn(2, ':').map(|part| percent_decode_str(part).decode_utf8_lossy());
+    let (url_userinfo, host) = rest.rsplit_once('@').map_or((None, rest), |(userinfo, host)| (Some(userinfo), host));
+    let userinfo = user.or(url_userinfo).map(|userinfo| {
+        let parts = userinfo.splitn(2, ':').map(|part| percent_decode_str(part).decode_utf8_lossy());
         let parts = parts.map(|part| utf8_percent_encode(&part, NON_ALPHANUMERIC).to_string());
         parts.collect::<Vec<_>>().join(":") + "@"
     });
@@ -169,5 +169,5 @@ fn proxy(text: &str, user: Option<&str>) -> String {
         (false, "https") => ":443",
         (false, _) => ":1080",
     };
-    format!("{scheme}://{}{host}{port}", login.unwrap_or_default())
+    format!("{scheme}://{}{host}{port}", userinfo.unwrap_or_default())
 }

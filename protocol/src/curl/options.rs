@@ -1,6 +1,6 @@
 //! Parses curl's command-line options.
 
-use super::{ARGUMENTS, CurlRule};
+use super::{MAX_ARGUMENTS, CurlError};
 
 /// An option and its value. A positional URL is represented as the `url` option.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
@@ -12,7 +12,7 @@ pub(super) struct Argument<'a> {
 }
 
 /// Space-separated entries, each consisting of a short option's letter followed by its long name.
-const SHORT: &str = "0http1.0 4ipv4 6ipv6 #progress-bar Auser-agent bcookie ccookie-jar \
+const SHORT_OPTIONS: &str = "0http1.0 4ipv4 6ipv6 #progress-bar Auser-agent bcookie ccookie-jar \
     Ccontinue-at ddata Ddump-header ereferer Ecert ffail Fform ggloboff Gget Hheader iinclude \
     Ihead kinsecure Kconfig Llocation mmax-time nnetrc Nno-buffer ooutput Oremote-name \
     pproxytunnel qdisable rrange ssilent Sshow-error Tupload-file uuser Uproxy-user vverbose \
@@ -20,7 +20,7 @@ const SHORT: &str = "0http1.0 4ipv4 6ipv6 #progress-bar Auser-agent bcookie ccoo
 
 /// Options that take a value. Unsupported options are included so that their values aren't mistaken
 /// for URLs.
-const WITH_VALUE: &str = "abstract-unix-socket alt-svc aws-sigv4 cacert capath cert cert-type \
+const OPTIONS_WITH_VALUE: &str = "abstract-unix-socket alt-svc aws-sigv4 cacert capath cert cert-type \
     ciphers config connect-timeout connect-to continue-at cookie cookie-jar curves data \
     data-ascii data-binary data-raw data-urlencode dns-servers doh-url dump-header etag-compare \
     etag-save expect100-timeout form form-string header hsts interface json keepalive-time key \
@@ -32,16 +32,16 @@ const WITH_VALUE: &str = "abstract-unix-socket alt-svc aws-sigv4 cacert capath c
     trace-ascii unix-socket upload-file url url-query user user-agent variable write-out";
 
 /// Options that only affect curl's output, or that match a check's default behaviour.
-const NEUTRAL: &str = "basic disable dump-header fail fail-with-body http2 include no-buffer \
+const IGNORED_OPTIONS: &str = "basic disable dump-header fail fail-with-body http2 include no-buffer \
     no-progress-meter output output-dir progress-bar remote-name show-error show-headers silent \
     stderr tlsv1.2 trace trace-ascii verbose write-out";
 
-fn is_in(list: &str, name: &str) -> bool {
-    list.split(' ').any(|known| known == name)
+fn list_contains(list: &str, name: &str) -> bool {
+    list.split(' ').any(|option| option == name)
 }
 
 /// Parses `words` into arguments, dropping those in `IGNORED_OPTIONS`.
-pub(super) fn read(words: &[String]) -> Result<Vec<Argument<'_>>, CurlRule> {
+pub(super) fn parse(words: &[String]) -> Result<Vec<Argument<'_>>, CurlError> {
     let (mut arguments, mut words) = (Vec::new(), words.iter().map(String::as_str));
     while let Some(word) = words.next() {
         if word == "--" {
@@ -49,47 +49,47 @@ pub(super) fn read(words: &[String]) -> Result<Vec<Argument<'_>>, CurlRule> {
         } else if let Some(long) = word.strip_prefix("--") {
             arguments.push(match long.split_once('=') {
                 Some((name, value)) => Argument { name, value },
-                None => with_next_word(long, &mut words)?,
+                None => parse_option(long, &mut words)?,
             });
         } else if let Some(letters) = word.strip_prefix('-') {
-            read_letters(letters, &mut words, &mut arguments)?;
+            parse_short_options(letters, &mut words, &mut arguments)?;
         } else {
             arguments.push(Argument { name: "url", value: word });
         }
-        if arguments.len() > ARGUMENTS {
-            return Err(CurlRule::Arguments);
+        if arguments.len() > MAX_ARGUMENTS {
+            return Err(CurlError::Arguments);
         }
     }
 
-    arguments.retain(|argument| !is_in(NEUTRAL, argument.name));
+    arguments.retain(|argument| !list_contains(IGNORED_OPTIONS, argument.name));
     Ok(arguments)
 }
 
 /// Parses combined short options, such as `-sSLXPOST`. The first option that takes a value consumes
 /// the remaining letters.
-fn read_letters<'a>(
+fn parse_short_options<'a>(
     letters: &'a str,
     words: &mut impl Iterator<Item = &'a str>,
     arguments: &mut Vec<Argument<'a>>,
-) -> Result<(), CurlRule> {
-    for (at, letter) in letters.char_indices().take(ARGUMENTS + 1) {
-        let (short, value) = letters[at..].split_at(letter.len_utf8());
-        let name = SHORT.split(' ').find_map(|pair| pair.strip_prefix(letter)).unwrap_or(short);
-        if is_in(WITH_VALUE, name) && !value.is_empty() {
+) -> Result<(), CurlError> {
+    for (index, letter) in letters.char_indices().take(MAX_ARGUMENTS + 1) {
+        let (short, value) = letters[index..].split_at(letter.len_utf8());
+        let name = SHORT_OPTIONS.split(' ').find_map(|pair| pair.strip_prefix(letter)).unwrap_or(short);
+        if list_contains(OPTIONS_WITH_VALUE, name) && !value.is_empty() {
             arguments.push(Argument { name, value });
             break;
         }
-        arguments.push(with_next_word(name, words)?);
+        arguments.push(parse_option(name, words)?);
     }
     Ok(())
 }
 
-fn with_next_word<'a>(
+fn parse_option<'a>(
     name: &'a str,
     words: &mut impl Iterator<Item = &'a str>,
-) -> Result<Argument<'a>, CurlRule> {
-    let value = if is_in(WITH_VALUE, name) { words.next() } else { Some("") };
-    Ok(Argument { name, value: value.ok_or_else(|| CurlRule::NoValue(format!("--{name}")))? })
+) -> Result<Argument<'a>, CurlError> {
+    let value = if list_contains(OPTIONS_WITH_VALUE, name) { words.next() } else { Some("") };
+    Ok(Argument { name, value: value.ok_or_else(|| CurlError::NoValue(format!("--{name}")))? })
 }
 
 #[cfg(test)]
@@ -97,11 +97,11 @@ mod tests {
     use super::*;
 
     #[test]
-    fn joined_options_get_their_long_names_and_values() {
+    fn combined_short_options_expand_to_long_names() {
         let words = "-sSLkXPUT -Gd a=1 --max-time=3 -o - -Z a.example -- -b";
         let words: Vec<String> = words.split(' ').map(str::to_owned).collect();
-        let arguments = read(&words).expect("arguments");
-        let pairs = arguments.iter().map(|one| format!("{}:{}", one.name, one.value));
+        let arguments = parse(&words).expect("arguments");
+        let pairs = arguments.iter().map(|argument| format!("{}:{}", argument.name, argument.value));
         assert_eq!(
             pairs.collect::<Vec<_>>().join(" "),
             "location: insecure: request:PUT get: data:a=1 max-time:3 Z: url:a.example url:-b"

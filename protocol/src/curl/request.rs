@@ -4,9 +4,9 @@ use super::auth::Credentials;
 use super::body::{self, Body};
 use super::headers::Headers;
 use super::options::Argument;
-use super::{CurlRule, report};
+use super::{CurlError, record_omission};
 use crate::monitor::{Family, HttpVersion};
-use crate::problem::shown;
+use crate::problem::redact_path;
 use std::time::Duration;
 
 #[derive(Debug, Default)]
@@ -27,28 +27,28 @@ pub(super) struct Request<'a> {
     pub(super) proxy: Option<String>,
     pub(super) proxy_user: Option<&'a str>,
     pub(super) follows_redirects: bool,
-    pub(super) most_redirects: Option<i64>,
+    pub(super) max_redirects: Option<i64>,
     pub(super) is_insecure: bool,
     pub(super) is_compressed: bool,
     pub(super) version: HttpVersion,
     pub(super) family: Family,
     pub(super) timeout: Option<Duration>,
-    pub(super) left_out: Vec<String>,
+    pub(super) omitted: Vec<String>,
 }
 
 impl<'a> Request<'a> {
-    pub(super) fn add(&mut self, Argument { name, value }: Argument<'a>) -> Result<(), CurlRule> {
-        let no_number = || CurlRule::NoNumber(format!("--{name}"));
+    pub(super) fn apply_argument(&mut self, Argument { name, value }: Argument<'a>) -> Result<(), CurlError> {
+        let invalid_number = || CurlError::NoNumber(format!("--{name}"));
         match name {
-            _ if names_file(name, value) => {
+            _ if reads_from_file(name, value) => {
                 self.body.is_incomplete |= name == "json" || name.starts_with("data");
                 self.body.is_upload |= name == "upload-file";
-                report(&mut self.left_out, format!("the file of `--{name}`: no file is read"));
+                record_omission(&mut self.omitted, format!("the file of `--{name}`: no file is read"));
             }
             "url" => self.urls.push(value),
             "url-query" => self.query.push(match value.strip_prefix('+') {
                 Some(encoded) => encoded.to_owned(),
-                None => body::encoded(value),
+                None => body::url_encode_field(value),
             }),
             "globoff" => self.is_url_literal = true,
             "request" => self.method = Some(value),
@@ -60,30 +60,30 @@ impl<'a> Request<'a> {
             "range" => self.headers.set_default("Range", &format!("bytes={value}")),
             "cookie" => self.headers.add("Cookie", value),
             "data" | "data-ascii" | "data-binary" | "data-raw" => self.body.add_field(value),
-            "data-urlencode" => self.body.add_field(&body::encoded(value)),
+            "data-urlencode" => self.body.add_field(&body::url_encode_field(value)),
             "json" => self.body.add_json(value),
             "form" | "form-string" => {
                 self.body.is_incomplete = true;
-                self.leave_out_option(name);
+                self.record_unsupported_option(name);
             }
             "user" => self.credentials.user = Some(value),
             "digest" => self.credentials.is_digest = true,
             "oauth2-bearer" => self.credentials.bearer = Some(value),
-            "aws-sigv4" => self.credentials.signature = Some(value),
+            "aws-sigv4" => self.credentials.aws_sigv4 = Some(value),
             "proxy" => self.proxy = Some(value.to_owned()).filter(|proxy| !proxy.is_empty()),
             "socks5" | "socks5-hostname" => self.proxy = Some(format!("socks5://{value}")),
             "proxy-user" => self.proxy_user = Some(value),
             "location" => self.follows_redirects = true,
             "location-trusted" => {
                 self.follows_redirects = true;
-                report(&mut self.left_out, "credentials after a redirect to another origin");
+                record_omission(&mut self.omitted, "credentials after a redirect to another origin");
             }
-            "max-redirs" => self.most_redirects = Some(value.parse().map_err(|_| no_number())?),
+            "max-redirs" => self.max_redirects = Some(value.parse().map_err(|_| invalid_number())?),
             "max-time" => {
-                let seconds = value.parse().map_err(|_| no_number())?;
-                let time = Duration::try_from_secs_f64(seconds).map_err(|_| no_number())?;
+                let seconds = value.parse().map_err(|_| invalid_number())?;
+                let timeout = Duration::try_from_secs_f64(seconds).map_err(|_| invalid_number())?;
                 // For curl, 0 means no limit.
-                self.timeout = Some(time).filter(|time| !time.is_zero());
+                self.timeout = Some(timeout).filter(|timeout| !timeout.is_zero());
             }
             "insecure" => self.is_insecure = true,
             "compressed" => self.is_compressed = true,
@@ -92,19 +92,19 @@ impl<'a> Request<'a> {
             "http3-only" => self.version = HttpVersion::Http3,
             "ipv4" => self.family = Family::Ipv4,
             "ipv6" => self.family = Family::Ipv6,
-            _ => self.leave_out_option(name),
+            _ => self.record_unsupported_option(name),
         }
         Ok(())
     }
 
-    fn leave_out_option(&mut self, name: &str) {
+    fn record_unsupported_option(&mut self, name: &str) {
         let hyphens = if name.chars().count() == 1 { "-" } else { "--" };
-        report(&mut self.left_out, format!("the option `{hyphens}{}`", shown(name)));
+        record_omission(&mut self.omitted, format!("the option `{hyphens}{}`", redact_path(name)));
     }
 }
 
 /// Returns `true` if curl would read the option's content from a file.
-fn names_file(option: &str, value: &str) -> bool {
+fn reads_from_file(option: &str, value: &str) -> bool {
     match option {
         "data" | "data-ascii" | "data-binary" | "json" | "header" => value.starts_with('@'),
         "data-urlencode" | "url-query" => value.contains('@') && !value.contains('='),

@@ -1,18 +1,18 @@
 //! Detects which shell a command was written for, and splits the command into words.
 
-use super::{CurlRule, bash, cmd};
+use super::{CurlError, bash, cmd};
 
 /// The warning recorded for a second command, a pipe or a redirection.
-pub(super) const REST: &str = "what follows the first command";
+pub(super) const TRAILING_INPUT_WARNING: &str = "what follows the first command";
 
 #[derive(Debug, Default)]
-pub(super) struct Words {
+pub(super) struct SplitCommand {
     pub(super) words: Vec<String>,
-    pub(super) left_out: Vec<String>,
+    pub(super) omitted: Vec<String>,
 }
 
 /// Returns the words after `curl`.
-pub(super) fn split(command: &str) -> Result<Words, CurlRule> {
+pub(super) fn split(command: &str) -> Result<SplitCommand, CurlError> {
     let command = command.trim_start_matches('\u{feff}').trim();
     // Strip the shell prompt that documentation often puts before a command.
     let command = command.strip_prefix("$ ").unwrap_or(command).trim_start();
@@ -21,7 +21,7 @@ pub(super) fn split(command: &str) -> Result<Words, CurlRule> {
     let is_windows = match program.as_str() {
         "curl" => false,
         "curl.exe" => true,
-        _ => return Err(CurlRule::NotCurl),
+        _ => return Err(CurlError::NotCurl),
     };
 
     match has_cmd_quoting(rest).unwrap_or(is_windows) {

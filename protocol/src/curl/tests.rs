@@ -7,21 +7,21 @@ use serde_json::{Value, json};
 /// Converts `command` and checks the result. `fields` maps JSON pointers to expected values, and
 /// `warnings` lists the expected prefix of each omission.
 #[track_caller]
-fn assert_gives(command: &str, fields: Value, report: &[&str]) {
-    let Conversion { monitor, left_out } = convert(command).expect(command);
+fn assert_converts(command: &str, fields: Value, warnings: &[&str]) {
+    let Conversion { monitor, left_out: omitted } = convert(command).expect(command);
     let monitor = json!(monitor);
     for (pointer, value) in fields.as_object().expect("fields") {
         assert_eq!(monitor.pointer(pointer).unwrap_or(&Value::Null), value, "{pointer}: {command}");
     }
-    assert_eq!(left_out.len(), report.len(), "{left_out:?}");
+    assert_eq!(omitted.len(), warnings.len(), "{omitted:?}");
     assert!(
-        left_out.iter().zip(report).all(|(line, start)| line.starts_with(start)),
-        "{left_out:?}"
+        omitted.iter().zip(warnings).all(|(line, prefix)| line.starts_with(prefix)),
+        "{omitted:?}"
     );
 }
 
 #[test]
-fn the_forms_of_all_browsers_give_the_same_request() {
+fn commands_from_all_browsers_convert_identically() {
     let chrome = r#"curl 'https://shop.example/v1/cart?ids\[\]=1&q=%2F' \
   -H 'Content-Type: application/json' \
   -b 'a=1; b=2' \
@@ -49,8 +49,8 @@ fn the_forms_of_all_browsers_give_the_same_request() {
         "/http/compression": true,
     });
     for command in [chrome, windows, firefox, safari] {
-        assert_gives(command, fields.clone(), &[]);
-        assert_gives(
+        assert_converts(command, fields.clone(), &[]);
+        assert_converts(
             &format!("\u{feff}{}\r\n", command.replace('\n', "\r\n")),
             fields.clone(),
             &[],
@@ -59,120 +59,120 @@ fn the_forms_of_all_browsers_give_the_same_request() {
 }
 
 #[test]
-fn headers_that_break_a_check_are_reported() {
+fn unsupported_headers_are_reported() {
     let command = "curl a.example -H 'If-None-Match: \"x\"' -H 'Host: a.example' -H 'TE: trailers' \
         -H ':path: /' -H 'X-A: 1' -H 'x-a: 2' -H 'X-Empty;' -A mine -e there -H 'Referer:'";
     let headers = json!({ "X-A": "1, 2", "X-Empty": "", "User-Agent": "mine" });
-    let report = [
+    let warnings = [
         "the header `If-None-Match`",
         "the header `Host`",
         "the header `TE`",
         "the header `:path`",
     ];
-    assert_gives(
+    assert_converts(
         command,
         json!({ "/target": "http://a.example/", "/http/headers": headers }),
-        &report,
+        &warnings,
     );
 }
 
 #[test]
-fn data_options_give_method_body_and_type() {
+fn data_options_set_method_body_and_content_type() {
     let form = json!({
         "/http/method": "POST", "/http/body": "a=1&b=x%26y&@c",
         "/http/headers": { "Content-Type": "application/x-www-form-urlencoded" },
     });
-    assert_gives("curl a.example -d a=1 --data-urlencode 'b=x&y' --data-raw @c", form, &[]);
+    assert_converts("curl a.example -d a=1 --data-urlencode 'b=x&y' --data-raw @c", form, &[]);
 
     let json = json!({
         "/http/method": "PUT", "/http/body": "[1]",
         "/http/headers": { "Accept": "application/json", "Content-Type": "application/json" },
     });
-    assert_gives("curl -XPUT --json [1] --url a.example", json, &[]);
+    assert_converts("curl -XPUT --json [1] --url a.example", json, &[]);
 
     let query = json!({ "/target": "http://a.example/?a=1&b=2", "/http/method": "HEAD" });
-    assert_gives("curl -IG -d b=2 'a.example?a=1#top'", query, &[]);
-    assert_gives("curl -X GET -d a a.example", json!({ "/http/body": null }), &["its body"]);
+    assert_converts("curl -IG -d b=2 'a.example?a=1#top'", query, &[]);
+    assert_converts("curl -X GET -d a a.example", json!({ "/http/body": null }), &["its body"]);
 }
 
 #[test]
-fn files_are_reported_and_a_missing_body_pauses_the_monitor() {
+fn file_options_are_reported_and_missing_body_pauses_monitor() {
     let paused = json!({ "/enabled": false, "/http/method": "POST", "/http/body": null });
-    assert_gives("curl a.example -d @a.json", paused.clone(), &["the file of `--data`", "data"]);
-    assert_gives("curl a.example -F a=@b.png", paused, &["the option `--form`", "data"]);
-    let report = ["the file of `--cookie`", "the file of `--header`", "the file of `--config`"];
+    assert_converts("curl a.example -d @a.json", paused.clone(), &["the file of `--data`", "data"]);
+    assert_converts("curl a.example -F a=@b.png", paused, &["the option `--form`", "data"]);
+    let warnings = ["the file of `--cookie`", "the file of `--header`", "the file of `--config`"];
     let fields = json!({ "/enabled": true, "/http/headers": {} });
-    assert_gives("curl a.example -b jar -H @list -K settings", fields, &report);
+    assert_converts("curl a.example -b jar -H @list -K settings", fields, &warnings);
 }
 
 #[test]
-fn credentials_become_auth() {
+fn credentials_convert_to_auth_settings() {
     let login = json!({ "username": "ann", "password": "p:@" });
     let aws = json!({
         "access_key_id": "AKID", "secret_access_key": "secret", "session_token": "session",
         "region": "eu-west-1", "service": "sqs",
     });
-    let signed = "-u AKID:secret -H 'x-amz-security-token: session' --aws-sigv4";
+    let sigv4_args = "-u AKID:secret -H 'x-amz-security-token: session' --aws-sigv4";
     for (command, auth) in [
         ("-u ann:p:@ a.example".to_owned(), json!({ "basic": login })),
         ("https://ann:p%3A%40@a.example".to_owned(), json!({ "basic": login })),
         ("--digest -u ann:p:@ a.example".to_owned(), json!({ "digest": login })),
         ("--oauth2-bearer t.1 a.example".to_owned(), json!({ "bearer": "t.1" })),
         ("-H 'authorization: Bearer t.1' a.example".to_owned(), json!({ "bearer": "t.1" })),
-        (format!("{signed} aws:amz:eu-west-1:sqs https://a.example"), json!({ "aws_sigv4": aws })),
-        (format!("{signed} aws:amz https://sqs.eu-west-1.example"), json!({ "aws_sigv4": aws })),
+        (format!("{sigv4_args} aws:amz:eu-west-1:sqs https://a.example"), json!({ "aws_sigv4": aws })),
+        (format!("{sigv4_args} aws:amz https://sqs.eu-west-1.example"), json!({ "aws_sigv4": aws })),
     ] {
         let fields = json!({ "/http/auth": auth, "/http/headers": {} });
-        assert_gives(&format!("curl {command}"), fields, &[]);
+        assert_converts(&format!("curl {command}"), fields, &[]);
     }
 
     let header = json!({ "/http/auth": null, "/http/headers": { "Authorization": "Token a" } });
-    assert_gives("curl a.example -u a:b -H 'Authorization: Token a'", header, &["other cred"]);
+    assert_converts("curl a.example -u a:b -H 'Authorization: Token a'", header, &["other cred"]);
 }
 
 #[test]
-fn connection_options_are_converted_within_their_limits() {
+fn connection_options_are_converted_and_clamped() {
     let fields = json!({
         "/http/verify": false, "/http/redirects": 3, "/timeout": "2500ms",
         "/http/proxy": "http://ann:p%40@proxy.example:1080",
     });
-    assert_gives("curl -skLm2.5 --max-redirs 3 -x proxy.example -U ann:p@ a.example", fields, &[]);
-    assert_gives("curl a.example", json!({ "/http/redirects": 0 }), &[]);
+    assert_converts("curl -skLm2.5 --max-redirs 3 -x proxy.example -U ann:p@ a.example", fields, &[]);
+    assert_converts("curl a.example", json!({ "/http/redirects": 0 }), &[]);
 
-    let lowered = json!({ "/http/redirects": 10, "/timeout": "1m" });
-    let report = ["the option `--retry`", "`--max-redirs`", "`--max-time`"];
-    assert_gives("curl -L --max-redirs -1 -m 600 --retry 3 a.example", lowered, &report);
+    let clamped = json!({ "/http/redirects": 10, "/timeout": "1m" });
+    let warnings = ["the option `--retry`", "`--max-redirs`", "`--max-time`"];
+    assert_converts("curl -L --max-redirs -1 -m 600 --retry 3 a.example", clamped, &warnings);
 }
 
 #[test]
-fn a_name_omits_parts_of_the_path_that_may_be_secrets() {
+fn monitor_name_omits_secret_like_path_segments() {
     let command = "curl https://hooks.example/services/T04AB/x9Yz2kQ";
-    assert_gives(command, json!({ "/name": "hooks-example-services" }), &[]);
+    assert_converts(command, json!({ "/name": "hooks-example-services" }), &[]);
 }
 
 #[test]
-fn bad_commands_are_refused_with_their_rule() {
-    for (command, rule) in [
-        (String::new(), CurlRule::NotCurl),
-        ("Invoke-WebRequest -Uri a.example".to_owned(), CurlRule::NotCurl),
-        ("curl -k".to_owned(), CurlRule::Url),
-        ("curl file:///a.txt".to_owned(), CurlRule::Url),
-        ("curl a.example -H".to_owned(), CurlRule::NoValue("--header".to_owned())),
-        ("curl a.example -m soon".to_owned(), CurlRule::NoNumber("--max-time".to_owned())),
-        ("curl a.example -X PURGE".to_owned(), CurlRule::Method),
-        (format!("curl a.example -{}", "k".repeat(ARGUMENTS)), CurlRule::Arguments),
-        (format!("curl {}", "a".repeat(COMMAND_BYTES)), CurlRule::Length),
+fn invalid_commands_return_specific_errors() {
+    for (command, expected) in [
+        (String::new(), CurlError::NotCurl),
+        ("Invoke-WebRequest -Uri a.example".to_owned(), CurlError::NotCurl),
+        ("curl -k".to_owned(), CurlError::Url),
+        ("curl file:///a.txt".to_owned(), CurlError::Url),
+        ("curl a.example -H".to_owned(), CurlError::NoValue("--header".to_owned())),
+        ("curl a.example -m soon".to_owned(), CurlError::NoNumber("--max-time".to_owned())),
+        ("curl a.example -X PURGE".to_owned(), CurlError::Method),
+        (format!("curl a.example -{}", "k".repeat(MAX_ARGUMENTS)), CurlError::Arguments),
+        (format!("curl {}", "a".repeat(COMMAND_BYTES)), CurlError::Length),
     ] {
-        assert_eq!(convert(&command), Err(rule));
+        assert_eq!(convert(&command), Err(expected));
     }
 
-    let rule = convert("curl a.example -x socks4://b.example").expect_err("refused").to_string();
-    assert!(rule.contains("`http.proxy` must be"), "{rule}");
+    let message = convert("curl a.example -x socks4://b.example").expect_err("refused").to_string();
+    assert!(message.contains("`http.proxy` must be"), "{message}");
 }
 
 proptest! {
     #[test]
-    fn any_command_gives_a_valid_monitor_or_a_rule(
+    fn successful_conversion_always_yields_valid_monitor(
         rest in r#"( -[HdXubxmGé]| |\$'|\\[xu0]?|['"^\n:;=@a1é])*"#,
     ) {
         if let Ok(conversion) = convert(&format!("curl https://a.example {rest}")) {

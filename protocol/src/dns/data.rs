@@ -1,6 +1,6 @@
 //! DNS record data in zone file format (RFC 1035, section 5.1).
 
-use super::name::{DomainName, NameRule, unescape, write_escaped};
+use super::name::{DomainName, DomainNameError, unescape, write_escaped};
 use crate::monitor::RecordType;
 use std::fmt;
 use std::net::{Ipv4Addr, Ipv6Addr};
@@ -59,11 +59,11 @@ pub enum RecordData {
 
 /// An error parsing record data. The message is worded to follow a field name.
 #[derive(Debug, Clone, PartialEq, Eq, thiserror::Error)]
-pub enum DataRule {
+pub enum RecordDataError {
     #[error("must be the data of a record of type {}, such as {}", .0.as_str(), example(*.0))]
     Shape(RecordType),
     #[error(transparent)]
-    Name(#[from] NameRule),
+    Name(#[from] DomainNameError),
     #[error("must be record data: a double quote is not closed")]
     Quote,
 }
@@ -96,70 +96,73 @@ pub fn authority_type(text: &str) -> RecordType {
 impl RecordData {
     /// Parses record data of the given type. Unquoted TXT data is treated as a single string,
     /// including any spaces.
-    pub fn parse(record: RecordType, text: &str) -> Result<Self, DataRule> {
+    pub fn parse(record_type: RecordType, text: &str) -> Result<Self, RecordDataError> {
         let text = text.trim_matches([' ', '\t']);
-        let shape = DataRule::Shape(record);
-        if record == RecordType::Txt && !text.starts_with('"') {
-            return if text.is_empty() { Err(shape) } else { Ok(Self::Txt(vec![text.into()])) };
+        let format_error = RecordDataError::Shape(record_type);
+        if record_type == RecordType::Txt && !text.starts_with('"') {
+            return if text.is_empty() { Err(format_error) } else { Ok(Self::Txt(vec![text.into()])) };
         }
 
-        let words = words(text)?;
-        let mut words = Words { words: words.into_iter(), record };
-        let data = match record {
-            RecordType::A => Self::A(words.parsed()?),
-            RecordType::Aaaa => Self::Aaaa(words.parsed()?),
-            RecordType::Cname | RecordType::Ns | RecordType::Ptr => Self::Name(words.name()?),
-            RecordType::Mx => Self::Mx { preference: words.parsed()?, exchange: words.name()? },
+        let tokens = tokenize(text)?;
+        let mut parser = RecordParser { tokens: tokens.into_iter(), record_type };
+        let data = match record_type {
+            RecordType::A => Self::A(parser.parse_next()?),
+            RecordType::Aaaa => Self::Aaaa(parser.parse_next()?),
+            RecordType::Cname | RecordType::Ns | RecordType::Ptr => Self::Name(parser.parse_name()?),
+            RecordType::Mx => Self::Mx { preference: parser.parse_next()?, exchange: parser.parse_name()? },
             RecordType::Srv => Self::Srv {
-                priority: words.parsed()?,
-                weight: words.parsed()?,
-                port: words.parsed()?,
-                target: words.name()?,
+                priority: parser.parse_next()?,
+                weight: parser.parse_next()?,
+                port: parser.parse_next()?,
+                target: parser.parse_name()?,
             },
             RecordType::Soa => Self::Soa {
-                primary: words.name()?,
-                mailbox: words.name()?,
-                serial: words.parsed()?,
-                refresh: words.parsed()?,
-                retry: words.parsed()?,
-                expire: words.parsed()?,
-                minimum: words.parsed()?,
+                primary: parser.parse_name()?,
+                mailbox: parser.parse_name()?,
+                serial: parser.parse_next()?,
+                refresh: parser.parse_next()?,
+                retry: parser.parse_next()?,
+                expire: parser.parse_next()?,
+                minimum: parser.parse_next()?,
             },
             RecordType::Caa => Self::Caa {
-                flags: words.parsed()?,
-                tag: words.parsed::<String>()?.to_ascii_lowercase(),
-                value: words.string()?,
+                flags: parser.parse_next()?,
+                tag: parser.parse_next::<String>()?.to_ascii_lowercase(),
+                value: parser.parse_string()?,
             },
             RecordType::Https | RecordType::Svcb => Self::Service {
-                priority: words.parsed()?,
-                target: words.name()?,
-                parameters: words.parameters()?,
+                priority: parser.parse_next()?,
+                target: parser.parse_name()?,
+                parameters: parser.parse_parameters()?,
             },
             RecordType::Tlsa => Self::Tlsa {
-                usage: words.parsed()?,
-                selector: words.parsed()?,
-                matching: words.parsed()?,
-                data: words.digits()?,
+                usage: parser.parse_next()?,
+                selector: parser.parse_next()?,
+                matching: parser.parse_next()?,
+                data: parser.parse_hex()?,
             },
             RecordType::Txt => {
-                let strings = words.words.by_ref().map(Word::into_bytes);
+                let strings = parser.tokens.by_ref().map(Token::into_bytes);
                 Self::Txt(strings.collect::<Result<_, _>>()?)
             }
         };
 
-        if words.words.next().is_some() { Err(shape) } else { Ok(data) }
+        if parser.tokens.next().is_some() { Err(format_error) } else { Ok(data) }
     }
 
     /// Returns `true` if the two records are equivalent.
     ///
     /// TXT strings are concatenated before comparing, because clients do the same (RFC 7208,
     /// section 3.3).
-    pub fn same(&self, other: &Self) -> bool {
+    pub fn is_equivalent(&self, other: &Self) -> bool {
         match (self, other) {
             (Self::Txt(a), Self::Txt(b)) => a.concat() == b.concat(),
             _ => self == other,
         }
     }
+
+#[deprecated(note = "renamed to `is_equivalent`")]
+pub fn same(&self, other: &Self) -> bool { self.is_equivalent(other) }
 }
 
 impl fmt::Display for RecordData {
@@ -169,7 +172,7 @@ impl fmt::Display for RecordData {
             Self::Aaaa(address) => address.fmt(f),
             Self::Caa { flags, tag, value } => {
                 write!(f, "{flags} {tag} ")?;
-                quote(f, value)
+                write_quoted(f, value)
             }
             Self::Name(name) => name.fmt(f),
             Self::Mx { preference, exchange } => write!(f, "{preference} {exchange}"),
@@ -185,7 +188,7 @@ impl fmt::Display for RecordData {
                     write!(f, " {name}")?;
                     if value.contains(|c: char| !c.is_ascii_graphic() || "\"\\".contains(c)) {
                         f.write_str("=")?;
-                        quote(f, value.as_bytes())?;
+                        write_quoted(f, value.as_bytes())?;
                     } else if !value.is_empty() {
                         write!(f, "={value}")?;
                     }
@@ -198,7 +201,7 @@ impl fmt::Display for RecordData {
             Self::Txt(strings) => {
                 for (index, string) in strings.iter().enumerate() {
                     f.write_str(if index == 0 { "" } else { " " })?;
-                    quote(f, string)?;
+                    write_quoted(f, string)?;
                 }
                 Ok(())
             }
@@ -206,7 +209,7 @@ impl fmt::Display for RecordData {
     }
 }
 
-fn quote(f: &mut fmt::Formatter<'_>, string: &[u8]) -> fmt::Result {
+fn write_quoted(f: &mut fmt::Formatter<'_>, string: &[u8]) -> fmt::Result {
     f.write_str("\"")?;
     for byte in string {
         write_escaped(f, *byte, matches!(byte, b' '..=b'~') && !b"\"\\".contains(byte))?;
@@ -215,112 +218,112 @@ fn quote(f: &mut fmt::Formatter<'_>, string: &[u8]) -> fmt::Result {
 }
 
 /// A zone file token whose escape sequences have not been decoded yet.
-struct Word {
+struct Token {
     text: String,
     quoted: bool,
 }
 
-impl Word {
-    fn into_bytes(self) -> Result<Vec<u8>, DataRule> {
+impl Token {
+    fn into_bytes(self) -> Result<Vec<u8>, RecordDataError> {
         let mut bytes = self.text.bytes();
-        let mut plain = Vec::with_capacity(bytes.len());
+        let mut unescaped = Vec::with_capacity(bytes.len());
         while let Some(byte) = bytes.next() {
-            plain.push(if byte == b'\\' { unescape(&mut bytes)? } else { byte });
+            unescaped.push(if byte == b'\\' { unescape(&mut bytes)? } else { byte });
         }
-        Ok(plain)
+        Ok(unescaped)
     }
 }
 
-fn words(text: &str) -> Result<Vec<Word>, DataRule> {
-    let mut words = Vec::new();
+fn tokenize(text: &str) -> Result<Vec<Token>, RecordDataError> {
+    let mut tokens = Vec::new();
     let mut rest = text;
     loop {
         rest = rest.trim_start_matches([' ', '\t']);
         if rest.is_empty() {
-            return Ok(words);
+            return Ok(tokens);
         }
 
         let quoted = rest.starts_with('"');
         let body = if quoted { &rest[1..] } else { rest };
-        let end = end_of_word(body, quoted).ok_or(DataRule::Quote)?;
-        words.push(Word { text: body[..end].to_owned(), quoted });
+        let end = find_token_end(body, quoted).ok_or(RecordDataError::Quote)?;
+        tokens.push(Token { text: body[..end].to_owned(), quoted });
         rest = &body[end + usize::from(quoted)..];
     }
 }
 
 /// Returns the end offset of the first token in `text`, or `None` if a quote is unterminated.
-fn end_of_word(text: &str, quoted: bool) -> Option<usize> {
+fn find_token_end(text: &str, quoted: bool) -> Option<usize> {
     let mut escaped = false;
-    for (at, character) in text.char_indices() {
+    for (offset, character) in text.char_indices() {
         match character {
             _ if escaped => escaped = false,
             '\\' => escaped = true,
-            '"' if quoted => return Some(at),
-            ' ' | '\t' | '"' if !quoted => return Some(at),
+            '"' if quoted => return Some(offset),
+            ' ' | '\t' | '"' if !quoted => return Some(offset),
             _ => {}
         }
     }
     (!quoted).then_some(text.len())
 }
 
-struct Words {
-    words: std::vec::IntoIter<Word>,
-    record: RecordType,
+struct RecordParser {
+    tokens: std::vec::IntoIter<Token>,
+    record_type: RecordType,
 }
 
-impl Words {
-    fn next(&mut self) -> Result<Word, DataRule> {
-        self.words.next().ok_or(DataRule::Shape(self.record))
+impl RecordParser {
+    fn next(&mut self) -> Result<Token, RecordDataError> {
+        self.tokens.next().ok_or(RecordDataError::Shape(self.record_type))
     }
 
     /// Returns the next token, or an error if it is quoted.
-    fn bare(&mut self) -> Result<String, DataRule> {
-        let word = self.next()?;
-        if word.quoted { Err(DataRule::Shape(self.record)) } else { Ok(word.text) }
+    fn next_unquoted(&mut self) -> Result<String, RecordDataError> {
+        let token = self.next()?;
+        if token.quoted { Err(RecordDataError::Shape(self.record_type)) } else { Ok(token.text) }
     }
 
-    fn parsed<T: FromStr>(&mut self) -> Result<T, DataRule> {
-        let shape = DataRule::Shape(self.record);
-        self.bare()?.parse().map_err(|_| shape)
+    fn parse_next<T: FromStr>(&mut self) -> Result<T, RecordDataError> {
+        let format_error = RecordDataError::Shape(self.record_type);
+        self.next_unquoted()?.parse().map_err(|_| format_error)
     }
 
-    fn name(&mut self) -> Result<DomainName, DataRule> {
-        Ok(self.bare()?.parse()?)
+    fn parse_name(&mut self) -> Result<DomainName, RecordDataError> {
+        Ok(self.next_unquoted()?.parse()?)
     }
 
-    fn string(&mut self) -> Result<Vec<u8>, DataRule> {
+    fn parse_string(&mut self) -> Result<Vec<u8>, RecordDataError> {
         self.next()?.into_bytes()
     }
 
     /// Decodes all remaining tokens as hexadecimal.
-    fn digits(&mut self) -> Result<Vec<u8>, DataRule> {
-        let digits: String = self.words.by_ref().map(|word| word.text).collect();
+    fn parse_hex(&mut self) -> Result<Vec<u8>, RecordDataError> {
+        let digits: String = self.tokens.by_ref().map(|token| token.text).collect();
         let data = hex::decode(digits).ok().filter(|data| !data.is_empty());
-        data.ok_or(DataRule::Shape(self.record))
+        data.ok_or(RecordDataError::Shape(self.record_type))
     }
 
     /// Parses all remaining tokens as `name`, `name=value` or `name="value"`.
-    fn parameters(&mut self) -> Result<Vec<(String, String)>, DataRule> {
-        let mut found: Vec<(String, String)> = Vec::new();
-        while let Some(word) = self.words.next() {
-            let (name, value) = word.text.split_once('=').unwrap_or((&word.text, ""));
-            let number = if word.quoted { None } else { parameter(name) };
-            let name = number.map(parameter_name).ok_or(DataRule::Shape(self.record))?;
-            let quoted = word.text.ends_with('=').then(|| self.words.next()).flatten();
+    fn parse_parameters(&mut self) -> Result<Vec<(String, String)>, RecordDataError> {
+        let mut parameters: Vec<(String, String)> = Vec::new();
+        while let Some(token) = self.tokens.next() {
+            let (name, value) = token.text.split_once('=').unwrap_or((&token.text, ""));
+            let number = if token.quoted { None } else { parameter_number(name) };
+            let name = number.map(parameter_name).ok_or(RecordDataError::Shape(self.record_type))?;
+            let quoted = token.text.ends_with('=').then(|| self.tokens.next()).flatten();
             let value = match quoted {
                 Some(quoted) => String::from_utf8_lossy(&quoted.into_bytes()?).into_owned(),
                 None => value.to_owned(),
             };
-            found.push((name, value));
+            parameters.push((name, value));
         }
 
-        found.sort_by_key(|(name, _)| parameter(name));
-        Ok(found)
+        parameters.sort_by_key(|(name, _)| parameter_number(name));
+        Ok(parameters)
     }
 }
 
 /// Names of the well-known SVCB parameters, indexed by key number (RFC 9460, section 14.3.2).
-const PARAMETERS: [&str; 9] = [
+const SVCB_PARAMETER_NAMES: [&str; 9] = [
     "mandatory",
     "alpn",
     "no-default-alpn",
@@ -332,17 +335,21 @@ const PARAMETERS: [&str; 9] = [
     "ohttp",
 ];
 
-fn parameter(name: &str) -> Option<u16> {
-    let known = PARAMETERS.iter().position(|known| name.eq_ignore_ascii_case(known));
-    let number = || name.strip_prefix("key").or_else(|| name.strip_prefix("unknown"))?.parse().ok();
-    known.and_then(|at| u16::try_from(at).ok()).or_else(number)
+fn parameter_number(name: &str) -> Option<u16> {
+    let known = SVCB_PARAMETER_NAMES.iter().position(|known| name.eq_ignore_ascii_case(known));
+    let parse_numeric_key = || name.strip_prefix("key").or_else(|| name.strip_prefix("unknown"))?.parse().ok();
+    known.and_then(|index| u16::try_from(index).ok()).or_else(parse_numeric_key)
 }
 
 /// Returns the name of the SVCB parameter with the given key number.
 pub fn parameter_name(number: u16) -> String {
-    let known = PARAMETERS.get(usize::from(number));
+    let known = SVCB_PARAMETER_NAMES.get(usize::from(number));
     known.map_or_else(|| format!("key{number}"), |name| (*name).to_owned())
 }
+
+// Aliases that keep code written for earlier releases compiling.
+#[doc(hidden)]
+pub use self::{RecordDataError as DataRule};
 
 #[cfg(test)]
 mod tests {
@@ -350,7 +357,7 @@ mod tests {
     use RecordType as T;
 
     #[test]
-    fn data_in_many_spellings() {
+    fn record_data_parses_to_canonical_form() {
         for (record, text, canonical) in [
             (T::A, "192.0.2.1", "192.0.2.1"),
             (T::Aaaa, "2001:DB8:0:0::1", "2001:db8::1"),
@@ -380,14 +387,14 @@ mod tests {
     }
 
     #[test]
-    fn texts_are_compared_joined() {
+    fn txt_strings_are_concatenated_for_comparison() {
         let text = |text| RecordData::parse(T::Txt, text).expect(text);
-        assert!(text("\"v=spf1 \" \"-all\"").same(&text("v=spf1 -all")));
-        assert!(!text("\"v=spf1\" \"-all\"").same(&text("v=spf1 -all")));
+        assert!(text("\"v=spf1 \" \"-all\"").is_equivalent(&text("v=spf1 -all")));
+        assert!(!text("\"v=spf1\" \"-all\"").is_equivalent(&text("v=spf1 -all")));
     }
 
     #[test]
-    fn what_is_no_data_says_what_is_wanted() {
+    fn invalid_data_is_rejected_with_example() {
         for (record, text) in [
             (T::A, "2001:db8::1"),
             (T::A, "192.0.2.1 192.0.2.2"),

@@ -5,10 +5,10 @@ use std::net::IpAddr;
 use std::str::FromStr;
 
 /// Maximum length of a label (RFC 1035, section 2.3.4).
-const LABEL_BYTES: usize = 63;
+const MAX_LABEL_BYTES: usize = 63;
 /// Maximum length of a name in wire format, including each label's length prefix and the root's
 /// zero byte.
-const NAME_BYTES: usize = 255;
+const MAX_NAME_BYTES: usize = 255;
 
 /// A fully qualified, lower-case domain name. It is displayed with a trailing dot.
 #[derive(Debug, Clone, Default, PartialEq, Eq, PartialOrd, Ord, Hash)]
@@ -16,7 +16,7 @@ pub struct DomainName(Vec<Box<[u8]>>);
 
 /// An error parsing a domain name. The message is worded to follow a field name.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, thiserror::Error)]
-pub enum NameRule {
+pub enum DomainNameError {
     #[error("must be a domain name: it has an empty label")]
     EmptyLabel,
     #[error("must be a domain name: a label has more than 63 bytes")]
@@ -33,7 +33,7 @@ pub enum NameRule {
 
 impl DomainName {
     /// Creates a name from the labels in a DNS message.
-    pub fn from_labels<'a>(labels: impl IntoIterator<Item = &'a [u8]>) -> Result<Self, NameRule> {
+    pub fn from_labels<'a>(labels: impl IntoIterator<Item = &'a [u8]>) -> Result<Self, DomainNameError> {
         let mut name = Self::default();
         for label in labels {
             name.push(label.to_ascii_lowercase())?;
@@ -51,8 +51,8 @@ impl DomainName {
                 nibbles.map(|nibble| format!("{nibble:x}")).collect()
             }
         };
-        let tree = if address.is_ipv4() { "in-addr" } else { "ip6" };
-        let labels = labels.iter().map(String::as_str).chain([tree, "arpa"]);
+        let zone = if address.is_ipv4() { "in-addr" } else { "ip6" };
+        let labels = labels.iter().map(String::as_str).chain([zone, "arpa"]);
         Self(labels.map(|label| label.as_bytes().into()).collect())
     }
 
@@ -61,17 +61,17 @@ impl DomainName {
         self.0.iter().map(AsRef::as_ref)
     }
 
-    fn push(&mut self, label: Vec<u8>) -> Result<(), NameRule> {
+    fn push(&mut self, label: Vec<u8>) -> Result<(), DomainNameError> {
         if label.is_empty() {
-            return Err(NameRule::EmptyLabel);
+            return Err(DomainNameError::EmptyLabel);
         }
-        if label.len() > LABEL_BYTES {
-            return Err(NameRule::LongLabel);
+        if label.len() > MAX_LABEL_BYTES {
+            return Err(DomainNameError::LongLabel);
         }
 
-        let bytes: usize = self.0.iter().map(|label| label.len() + 1).sum();
-        if bytes + label.len() + 2 > NAME_BYTES {
-            return Err(NameRule::LongName);
+        let encoded_len: usize = self.0.iter().map(|label| label.len() + 1).sum();
+        if encoded_len + label.len() + 2 > MAX_NAME_BYTES {
+            return Err(DomainNameError::LongName);
         }
         self.0.push(label.into());
         Ok(())
@@ -79,33 +79,33 @@ impl DomainName {
 }
 
 impl FromStr for DomainName {
-    type Err = NameRule;
+    type Err = DomainNameError;
 
-    fn from_str(text: &str) -> Result<Self, NameRule> {
+    fn from_str(text: &str) -> Result<Self, DomainNameError> {
         if text == "." {
             return Ok(Self::default());
         }
         let ascii = if text.is_ascii() {
             text.to_ascii_lowercase()
         } else {
-            idna::domain_to_ascii(text).map_err(|_| NameRule::Idna)?
+            idna::domain_to_ascii(text).map_err(|_| DomainNameError::Idna)?
         };
 
         let mut name = Self::default();
         let mut label = Vec::new();
         let mut bytes = ascii.bytes();
-        let mut ended = false;
+        let mut ends_with_dot = false;
         while let Some(byte) = bytes.next() {
-            ended = byte == b'.';
+            ends_with_dot = byte == b'.';
             match byte {
                 b'.' => name.push(std::mem::take(&mut label))?,
                 b'\\' => label.push(unescape(&mut bytes)?.to_ascii_lowercase()),
-                _ if is_plain(byte) => label.push(byte),
-                _ => return Err(NameRule::Character(char::from(byte))),
+                _ if is_name_char(byte) => label.push(byte),
+                _ => return Err(DomainNameError::Character(char::from(byte))),
             }
         }
 
-        if !ended {
+        if !ends_with_dot {
             name.push(label)?;
         }
         Ok(name)
@@ -119,7 +119,7 @@ impl fmt::Display for DomainName {
         }
         for label in &self.0 {
             for byte in label {
-                write_escaped(f, *byte, is_plain(*byte))?;
+                write_escaped(f, *byte, is_name_char(*byte))?;
             }
             f.write_str(".")?;
         }
@@ -129,40 +129,44 @@ impl fmt::Display for DomainName {
 
 /// Returns `true` if `byte` can appear unescaped in a name. Besides letters and digits, this covers
 /// the characters used in service names, wildcards and classless reverse zones.
-fn is_plain(byte: u8) -> bool {
+fn is_name_char(byte: u8) -> bool {
     byte.is_ascii_alphanumeric() || b"-_*/+=".contains(&byte)
 }
 
 /// Decodes the escape sequence after a backslash: either three decimal digits or one non-digit
 /// character.
-pub(super) fn unescape(bytes: &mut impl Iterator<Item = u8>) -> Result<u8, NameRule> {
-    let first = bytes.next().ok_or(NameRule::Escape)?;
+pub(super) fn unescape(bytes: &mut impl Iterator<Item = u8>) -> Result<u8, DomainNameError> {
+    let first = bytes.next().ok_or(DomainNameError::Escape)?;
     if !first.is_ascii_digit() {
         return Ok(first);
     }
     let mut code = u32::from(first - b'0');
     for _ in 0..2 {
-        let digit = bytes.next().filter(u8::is_ascii_digit).ok_or(NameRule::Escape)?;
+        let digit = bytes.next().filter(u8::is_ascii_digit).ok_or(DomainNameError::Escape)?;
         code = code * 10 + u32::from(digit - b'0');
     }
-    u8::try_from(code).map_err(|_| NameRule::Escape)
+    u8::try_from(code).map_err(|_| DomainNameError::Escape)
 }
 
 /// Writes `byte`, escaping it with a backslash unless `verbatim` is set.
-pub(super) fn write_escaped(f: &mut fmt::Formatter<'_>, byte: u8, plain: bool) -> fmt::Result {
+pub(super) fn write_escaped(f: &mut fmt::Formatter<'_>, byte: u8, verbatim: bool) -> fmt::Result {
     match byte {
-        _ if plain => write!(f, "{}", char::from(byte)),
+        _ if verbatim => write!(f, "{}", char::from(byte)),
         b'!'..=b'~' => write!(f, "\\{}", char::from(byte)),
         _ => write!(f, "\\{byte:03}"),
     }
 }
+
+// Aliases that keep code written for earlier releases compiling.
+#[doc(hidden)]
+pub use self::{DomainNameError as NameRule};
 
 #[cfg(test)]
 mod tests {
     use super::*;
 
     #[test]
-    fn one_name_in_many_spellings() {
+    fn names_parse_to_canonical_form() {
         for (text, canonical) in [
             ("Example.COM", "example.com."),
             ("example.com.", "example.com."),
@@ -184,33 +188,33 @@ mod tests {
     }
 
     #[test]
-    fn what_is_no_name_says_why() {
-        let long = format!("{}.example", "a".repeat(64));
-        let longer = ["a".repeat(63).as_str(); 4].join(".");
-        for (text, rule) in [
-            ("", NameRule::EmptyLabel),
-            ("a..b", NameRule::EmptyLabel),
-            (".a", NameRule::EmptyLabel),
-            ("..", NameRule::EmptyLabel),
-            (&long, NameRule::LongLabel),
-            (&longer, NameRule::LongName),
-            ("a b", NameRule::Character(' ')),
-            ("https://a", NameRule::Character(':')),
-            ("a@b", NameRule::Character('@')),
-            ("a\u{0}b", NameRule::Character('\u{0}')),
-            ("a\\", NameRule::Escape),
-            ("a\\25", NameRule::Escape),
-            ("a\\256", NameRule::Escape),
-            ("xn--é", NameRule::Idna),
+    fn invalid_names_return_specific_errors() {
+        let long_label = format!("{}.example", "a".repeat(64));
+        let long_name = ["a".repeat(63).as_str(); 4].join(".");
+        for (text, expected) in [
+            ("", DomainNameError::EmptyLabel),
+            ("a..b", DomainNameError::EmptyLabel),
+            (".a", DomainNameError::EmptyLabel),
+            ("..", DomainNameError::EmptyLabel),
+            (&long_label, DomainNameError::LongLabel),
+            (&long_name, DomainNameError::LongName),
+            ("a b", DomainNameError::Character(' ')),
+            ("https://a", DomainNameError::Character(':')),
+            ("a@b", DomainNameError::Character('@')),
+            ("a\u{0}b", DomainNameError::Character('\u{0}')),
+            ("a\\", DomainNameError::Escape),
+            ("a\\25", DomainNameError::Escape),
+            ("a\\256", DomainNameError::Escape),
+            ("xn--é", DomainNameError::Idna),
         ] {
-            assert_eq!(text.parse::<DomainName>(), Err(rule), "{text:?}");
+            assert_eq!(text.parse::<DomainName>(), Err(expected), "{text:?}");
         }
         let longest = format!("{}.{}", ["a".repeat(63).as_str(); 3].join("."), "a".repeat(61));
         assert!(longest.parse::<DomainName>().is_ok());
     }
 
     #[test]
-    fn an_address_has_a_name_of_its_own() {
+    fn reverse_builds_ptr_lookup_name() {
         let reverse = |text: &str| DomainName::reverse(text.parse().expect(text)).to_string();
         assert_eq!(reverse("192.0.2.7"), "7.2.0.192.in-addr.arpa.");
         assert_eq!(

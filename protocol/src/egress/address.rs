@@ -42,7 +42,7 @@ const SPECIAL_V6: [Cidr; 4] = [
 ];
 
 /// Addresses of cloud metadata services, which serve instance credentials or configuration.
-const METADATA: [IpAddr; 11] = [
+const METADATA_ADDRESSES: [IpAddr; 11] = [
     v4(169, 254, 169, 254),                      // most cloud providers
     v4(169, 254, 170, 2),                        // AWS ECS task credentials
     v4(169, 254, 170, 23),                       // AWS EKS pod identity
@@ -75,11 +75,11 @@ const fn v6(segments: [u16; 8]) -> IpAddr {
 
 /// Returns `true` if `address`, or an IPv4 address embedded in it, belongs to a metadata service.
 pub(super) fn is_metadata(address: IpAddr) -> bool {
-    let listed = |one: IpAddr| METADATA.contains(&one);
+    let is_listed = |ip: IpAddr| METADATA_ADDRESSES.contains(&ip);
     match address {
-        IpAddr::V4(_) => listed(address),
+        IpAddr::V4(_) => is_listed(address),
         IpAddr::V6(outer) => {
-            listed(address) || wrapped(outer).any(|inner| listed(IpAddr::V4(inner)))
+            is_listed(address) || embedded_ipv4_addresses(outer).any(|inner| is_listed(IpAddr::V4(inner)))
         }
     }
 }
@@ -93,15 +93,15 @@ pub(super) fn is_metadata_name(name: &str) -> bool {
 /// Returns `true` if `address` and any IPv4 addresses embedded in it are public.
 pub(super) fn is_public(address: IpAddr) -> bool {
     let outer = match address {
-        IpAddr::V4(one) => return is_public_v4(one),
+        IpAddr::V4(ipv4) => return is_public_v4(ipv4),
         IpAddr::V6(outer) => outer,
     };
 
     // IPv4-mapped and NAT64 (DNS64) addresses are routed to the IPv4 internet, so they can be
     // public too.
-    let leads_to_v4 = outer.to_ipv4_mapped().is_some() || NAT64.contains(address);
-    let ordinary = GLOBAL_V6.contains(address) && !SPECIAL_V6.iter().any(|n| n.contains(address));
-    (leads_to_v4 || ordinary) && wrapped(outer).all(is_public_v4)
+    let routes_to_v4 = outer.to_ipv4_mapped().is_some() || NAT64.contains(address);
+    let is_global_unicast = GLOBAL_V6.contains(address) && !SPECIAL_V6.iter().any(|network| network.contains(address));
+    (routes_to_v4 || is_global_unicast) && embedded_ipv4_addresses(outer).all(is_public_v4)
 }
 
 fn is_public_v4(address: Ipv4Addr) -> bool {
@@ -112,33 +112,33 @@ const NAT64: Cidr = Cidr::v6([0x64, 0xff9b, 0, 0, 0, 0, 0, 0], 96);
 const NAT64_LOCAL: Cidr = Cidr::v6([0x64, 0xff9b, 1, 0, 0, 0, 0, 0], 48);
 const SIX_TO_FOUR: Cidr = Cidr::v6([0x2002, 0, 0, 0, 0, 0, 0, 0], 16);
 const TEREDO: Cidr = Cidr::v6([0x2001, 0, 0, 0, 0, 0, 0, 0], 32);
-const COMPATIBLE: Cidr = Cidr::v6([0; 8], 96);
+const IPV4_COMPATIBLE: Cidr = Cidr::v6([0; 8], 96);
 
 /// Returns the embedded IPv4 addresses that a packet sent to `outer` may reach.
-fn wrapped(outer: Ipv6Addr) -> impl Iterator<Item = Ipv4Addr> {
+fn embedded_ipv4_addresses(outer: Ipv6Addr) -> impl Iterator<Item = Ipv4Addr> {
     let bits = outer.to_bits();
-    let at = |shift: u32| Ipv4Addr::from_bits(low32(bits >> shift));
-    let within = |network: Cidr| network.contains(IpAddr::V6(outer));
-    let isatap = matches!((bits >> 32) as u32, 0x0000_5efe | 0x0200_5efe);
-    let low = outer.to_ipv4_mapped().is_some() || within(COMPATIBLE) || within(NAT64) || isatap;
-    let local = within(NAT64_LOCAL);
+    let ipv4_at = |shift: u32| Ipv4Addr::from_bits(low32(bits >> shift));
+    let is_in = |network: Cidr| network.contains(IpAddr::V6(outer));
+    let is_isatap = matches!((bits >> 32) as u32, 0x0000_5efe | 0x0200_5efe);
+    let embeds_in_low_bits = outer.to_ipv4_mapped().is_some() || is_in(IPV4_COMPATIBLE) || is_in(NAT64) || is_isatap;
+    let is_local_nat64 = is_in(NAT64_LOCAL);
 
     // RFC 6052 splits the IPv4 address around a zero octet. The position depends on the operator's
     // prefix length, so check every possible position.
-    let split = |high: u32, high_bits: u32, rest: u32| {
-        let head = low32(bits >> high) & low32((1u128 << high_bits) - 1);
-        let tail = low32(bits >> rest) & low32((1u128 << (32 - high_bits)) - 1);
-        Ipv4Addr::from_bits((head << (32 - high_bits)) | tail)
+    let split_ipv4_at = |head_shift: u32, head_bits: u32, tail_shift: u32| {
+        let head = low32(bits >> head_shift) & low32((1u128 << head_bits) - 1);
+        let tail = low32(bits >> tail_shift) & low32((1u128 << (32 - head_bits)) - 1);
+        Ipv4Addr::from_bits((head << (32 - head_bits)) | tail)
     };
 
     [
-        (low || local).then(|| at(0)),
-        local.then(|| split(64, 16, 40)),
-        local.then(|| split(64, 8, 32)),
-        local.then(|| at(24)),
-        within(SIX_TO_FOUR).then(|| at(80)),
-        within(TEREDO).then(|| at(64)),
-        within(TEREDO).then(|| Ipv4Addr::from_bits(!low32(bits))),
+        (embeds_in_low_bits || is_local_nat64).then(|| ipv4_at(0)),
+        is_local_nat64.then(|| split_ipv4_at(64, 16, 40)),
+        is_local_nat64.then(|| split_ipv4_at(64, 8, 32)),
+        is_local_nat64.then(|| ipv4_at(24)),
+        is_in(SIX_TO_FOUR).then(|| ipv4_at(80)),
+        is_in(TEREDO).then(|| ipv4_at(64)),
+        is_in(TEREDO).then(|| Ipv4Addr::from_bits(!low32(bits))),
     ]
     .into_iter()
     .flatten()

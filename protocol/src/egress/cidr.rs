@@ -46,14 +46,14 @@ impl Cidr {
     /// Returns `true` if the network contains `address`. IPv4-mapped addresses are treated as IPv4.
     pub fn contains(self, address: IpAddr) -> bool {
         match (self.address, address.to_canonical()) {
-            (IpAddr::V4(net), IpAddr::V4(one)) => {
-                (net.to_bits() ^ one.to_bits())
+            (IpAddr::V4(net), IpAddr::V4(ip)) => {
+                (net.to_bits() ^ ip.to_bits())
                     .checked_shr(32 - u32::from(self.prefix))
                     .unwrap_or(0)
                     == 0
             }
-            (IpAddr::V6(net), IpAddr::V6(one)) => {
-                (net.to_bits() ^ one.to_bits())
+            (IpAddr::V6(net), IpAddr::V6(ip)) => {
+                (net.to_bits() ^ ip.to_bits())
                     .checked_shr(128 - u32::from(self.prefix))
                     .unwrap_or(0)
                     == 0
@@ -63,15 +63,15 @@ impl Cidr {
     }
 
     /// Returns the network with the given prefix length that contains `address`.
-    fn around(address: IpAddr, prefix: u8) -> Self {
+    fn containing(address: IpAddr, prefix: u8) -> Self {
         let address = match address {
-            IpAddr::V4(one) => {
+            IpAddr::V4(ip) => {
                 let mask = u32::MAX.checked_shl(32 - u32::from(prefix)).unwrap_or(0);
-                IpAddr::V4(Ipv4Addr::from_bits(one.to_bits() & mask))
+                IpAddr::V4(Ipv4Addr::from_bits(ip.to_bits() & mask))
             }
-            IpAddr::V6(one) => {
+            IpAddr::V6(ip) => {
                 let mask = u128::MAX.checked_shl(128 - u32::from(prefix)).unwrap_or(0);
-                IpAddr::V6(Ipv6Addr::from_bits(one.to_bits() & mask))
+                IpAddr::V6(Ipv6Addr::from_bits(ip.to_bits() & mask))
             }
         };
         Self { address, prefix }
@@ -88,26 +88,26 @@ impl FromStr for Cidr {
         };
         let address: IpAddr = address.parse().map_err(|_| CidrError::Shape)?;
 
-        let bits = if address.is_ipv4() { 32 } else { 128 };
+        let max_prefix = if address.is_ipv4() { 32 } else { 128 };
         let prefix = match prefix {
-            None => bits,
+            None => max_prefix,
             Some(digits)
                 if (1..=3).contains(&digits.len())
                     && digits.bytes().all(|b| b.is_ascii_digit())
                     && (digits == "0" || !digits.starts_with('0')) =>
             {
-                digits.parse::<u8>().ok().filter(|p| *p <= bits).ok_or(CidrError::Prefix(bits))?
+                digits.parse::<u8>().ok().filter(|len| *len <= max_prefix).ok_or(CidrError::Prefix(max_prefix))?
             }
             Some(_) => return Err(CidrError::Shape),
         };
 
-        Ok(Self::around(address, prefix).canonical())
+        Ok(Self::containing(address, prefix).to_canonical())
     }
 }
 
 impl Cidr {
     /// Converts an IPv4-mapped network to IPv4, so that `::ffff:10.0.0.0/104` becomes `10.0.0.0/8`.
-    fn canonical(self) -> Self {
+    fn to_canonical(self) -> Self {
         match (self.address.to_canonical(), self.prefix.checked_sub(96)) {
             (address @ IpAddr::V4(_), Some(prefix)) if self.address.is_ipv6() => {
                 Self { address, prefix }
@@ -132,7 +132,7 @@ impl Serialize for Cidr {
 impl<'de> Deserialize<'de> for Cidr {
     fn deserialize<D: Deserializer<'de>>(deserializer: D) -> Result<Self, D::Error> {
         let text = String::deserialize(deserializer)?;
-        text.parse().map_err(|rule| serde::de::Error::custom(format!("`{text}` {rule}")))
+        text.parse().map_err(|error| serde::de::Error::custom(format!("`{text}` {error}")))
     }
 }
 
@@ -142,8 +142,8 @@ mod tests {
     use proptest::prelude::*;
 
     #[test]
-    fn texts_people_write() {
-        for (text, shown) in [
+    fn networks_parse_to_canonical_form() {
+        for (text, expected) in [
             ("10.0.0.0/8", "10.0.0.0/8"),
             ("192.0.2.7", "192.0.2.7/32"),
             ("0.0.0.0/0", "0.0.0.0/0"),
@@ -156,12 +156,12 @@ mod tests {
             (" 10.0.0.0 / 8 ", "10.0.0.0/8"),
             ("\t192.0.2.7\n", "192.0.2.7/32"),
         ] {
-            assert_eq!(text.parse::<Cidr>().expect(text).to_string(), shown);
+            assert_eq!(text.parse::<Cidr>().expect(text).to_string(), expected);
         }
     }
 
     #[test]
-    fn each_mistake_has_its_own_sentence() {
+    fn invalid_networks_return_specific_errors() {
         for text in [
             "",
             "/",
@@ -185,7 +185,7 @@ mod tests {
     }
 
     #[test]
-    fn membership_ends_where_the_prefix_says() {
+    fn contains_respects_prefix_boundaries() {
         let net: Cidr = "172.16.0.0/12".parse().expect("a network");
         for (address, inside) in [
             ("172.16.0.0", true),
@@ -197,28 +197,28 @@ mod tests {
         ] {
             assert_eq!(net.contains(address.parse().expect("an address")), inside, "{address}");
         }
-        let everything: Cidr = "::/0".parse().expect("a network");
-        assert!(everything.contains("2001:db8::1".parse().expect("an address")));
-        assert!(!everything.contains("10.0.0.1".parse().expect("an address")));
-        assert!(!everything.contains("::ffff:10.0.0.1".parse().expect("an address")));
+        let all_ipv6: Cidr = "::/0".parse().expect("a network");
+        assert!(all_ipv6.contains("2001:db8::1".parse().expect("an address")));
+        assert!(!all_ipv6.contains("10.0.0.1".parse().expect("an address")));
+        assert!(!all_ipv6.contains("::ffff:10.0.0.1".parse().expect("an address")));
     }
 
     proptest! {
         #[test]
-        fn the_network_around_an_address_holds_it(address: IpAddr, prefix in 0u8..=128) {
+        fn network_built_from_address_contains_it(address: IpAddr, prefix in 0u8..=128) {
             let address = address.to_canonical();
             let prefix = if address.is_ipv4() { prefix.min(32) } else { prefix };
-            let network = Cidr::around(address, prefix);
+            let network = Cidr::containing(address, prefix);
             prop_assert!(network.contains(address));
             prop_assert!(network.contains(network.address()));
-            let reread: Cidr = network.to_string().parse().expect("its own text");
+            let reparsed: Cidr = network.to_string().parse().expect("its own text");
             if !(network.address().to_canonical().is_ipv4() && network.address().is_ipv6()) {
-                prop_assert_eq!(reread, network);
+                prop_assert_eq!(reparsed, network);
             }
         }
 
         #[test]
-        fn no_text_panics(text in ".{0,64}") {
+        fn parsing_arbitrary_input_never_panics(text in ".{0,64}") {
             if let Ok(network) = text.parse::<Cidr>() {
                 prop_assert!(network.contains(network.address()));
             }

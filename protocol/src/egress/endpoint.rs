@@ -4,7 +4,7 @@
 //! exactly like a URL host. Numbers in any base, full-width digits and internationalised names are
 //! canonicalised.
 
-use super::url_rule::{UrlRule, parse_url};
+use super::url_rule::{UrlError, parse_url};
 use url::{Host, Url};
 
 /// A syntactically valid host and optional port.
@@ -19,29 +19,29 @@ pub struct Endpoint {
 
 /// An error parsing an endpoint. The message is worded to follow a field name.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, thiserror::Error)]
-pub enum EndpointRule {
+pub enum EndpointError {
     #[error(
         "must be a host or address with a port where one is needed, such as db.example.com:5432 or [2001:db8::1]:443, not a URL"
     )]
     NotEndpoint,
     #[error(transparent)]
-    Url(#[from] UrlRule),
+    Url(#[from] UrlError),
 }
 
 /// Parses `host` or `host:port`. Brackets are optional for an IPv6 address without a port.
-pub fn parse_endpoint(text: &str) -> Result<Endpoint, EndpointRule> {
+pub fn parse_endpoint(text: &str) -> Result<Endpoint, EndpointError> {
     if text.contains(['/', '?', '#', '\\', '@']) {
-        return Err(EndpointRule::NotEndpoint);
+        return Err(EndpointError::NotEndpoint);
     }
 
-    let bare_v6 = !text.starts_with('[') && text.matches(':').count() > 1;
+    let is_unbracketed_ipv6 = !text.starts_with('[') && text.matches(':').count() > 1;
     let (host, port) = match text.rsplit_once(':') {
-        _ if bare_v6 => (format!("[{text}]"), None),
+        _ if is_unbracketed_ipv6 => (format!("[{text}]"), None),
         Some((host, port)) if !text.ends_with(']') => (host.to_owned(), Some(port)),
         _ => (text.to_owned(), None),
     };
 
-    let port = port.map(read_port).transpose()?;
+    let port = port.map(parse_port).transpose()?;
     let url = parse_url(&format!("http://{host}/"))?;
     Ok(Endpoint { url, port })
 }
@@ -51,25 +51,29 @@ pub fn parse_endpoint(text: &str) -> Result<Endpoint, EndpointRule> {
 pub fn is_tls_host(host: &Host<&str>) -> bool {
     let Host::Domain(name) = host else { return true };
     let name = name.strip_suffix('.').unwrap_or(name);
-    let lawful = |b: u8| b.is_ascii_alphanumeric() || b == b'_' || b == b'-';
+    let is_valid_byte = |b: u8| b.is_ascii_alphanumeric() || b == b'_' || b == b'-';
     name.split('.')
-        .all(|label| !label.starts_with('-') && !label.ends_with('-') && label.bytes().all(lawful))
+        .all(|label| !label.starts_with('-') && !label.ends_with('-') && label.bytes().all(is_valid_byte))
 }
 
-fn read_port(text: &str) -> Result<u16, UrlRule> {
-    let digits = !text.is_empty() && text.bytes().all(|b| b.is_ascii_digit());
+fn parse_port(text: &str) -> Result<u16, UrlError> {
+    let is_numeric = !text.is_empty() && text.bytes().all(|b| b.is_ascii_digit());
     match text.parse() {
-        Ok(port) if digits && port > 0 => Ok(port),
-        _ => Err(UrlRule::Port),
+        Ok(port) if is_numeric && port > 0 => Ok(port),
+        _ => Err(UrlError::Port),
     }
 }
+
+// Aliases that keep code written for earlier releases compiling.
+#[doc(hidden)]
+pub use self::{EndpointError as EndpointRule};
 
 #[cfg(test)]
 mod tests {
     use super::*;
 
     #[test]
-    fn hosts_and_ports_people_write() {
+    fn parses_valid_endpoints_and_rejects_invalid() {
         for (text, host, port) in [
             ("db.example.com:5432", "db.example.com", Some(5432)),
             ("Example.com", "example.com", None),

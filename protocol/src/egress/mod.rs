@@ -26,8 +26,8 @@ mod proxy;
 mod url_rule;
 
 pub use cidr::{Cidr, CidrError};
-pub use endpoint::{Endpoint, EndpointRule, is_tls_host, parse_endpoint};
-pub use policy::{AddressRule, Destination, EgressPolicy};
+pub use endpoint::{Endpoint, EndpointError, EndpointRule, is_tls_host, parse_endpoint};
+pub use policy::{EgressViolation, AddressRule, Destination, EgressPolicy};
 pub use prefix::UrlPrefix;
-pub use proxy::{Proxy, ProxyRule, ProxyScheme, parse_proxy, percent_decode};
-pub use url_rule::{UrlRule, parse_url};
+pub use proxy::{Proxy, ProxyUrlError, ProxyRule, ProxyScheme, parse_proxy, percent_decode};
+pub use url_rule::{UrlError, UrlRule, parse_url};

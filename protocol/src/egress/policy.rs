@@ -17,7 +17,7 @@ pub struct EgressPolicy {
 
 /// The reason a destination was rejected.
 #[derive(Debug, Clone, PartialEq, Eq, thiserror::Error)]
-pub enum AddressRule {
+pub enum EgressViolation {
     #[error("{0} is a cloud metadata address, which is never reached")]
     Metadata(IpAddr),
     #[error("{0} is the name of a cloud metadata service, which is never reached")]
@@ -38,58 +38,70 @@ pub enum Destination {
 impl EgressPolicy {
     /// Returns a policy that allows everything except metadata addresses, for servers configured by
     /// the operator.
-    pub fn everywhere() -> Self {
-        Self { allow: ["0.0.0.0/0", "::/0"].iter().filter_map(|all| all.parse().ok()).collect() }
+    pub fn allow_all() -> Self {
+        Self { allow: ["0.0.0.0/0", "::/0"].iter().filter_map(|cidr| cidr.parse().ok()).collect() }
     }
+
+#[deprecated(note = "renamed to `allow_all`")]
+pub fn everywhere() -> Self { Self::allow_all() }
 
     /// Checks whether connecting to `address` is allowed.
     ///
     /// Metadata addresses are always rejected. Other addresses must be public or listed in `allow`.
-    pub fn judge(&self, address: IpAddr) -> Result<(), AddressRule> {
+    pub fn check_address(&self, address: IpAddr) -> Result<(), EgressViolation> {
         if address::is_metadata(address) {
-            return Err(AddressRule::Metadata(address));
+            return Err(EgressViolation::Metadata(address));
         }
         if address::is_public(address) || self.allow.iter().any(|net| net.contains(address)) {
             return Ok(());
         }
-        Err(AddressRule::NotPublic(address))
+        Err(EgressViolation::NotPublic(address))
     }
+
+#[deprecated(note = "renamed to `check_address`")]
+pub fn judge(&self, address: IpAddr) -> Result<(), EgressViolation> { self.check_address(address) }
 
     /// Checks every address that a name resolved to, and fails if any is not allowed.
     ///
     /// A mix of public and internal addresses indicates an attack or a misconfiguration, and the
     /// result must not depend on the order of the DNS records.
-    pub fn judge_all(&self, addresses: &[IpAddr]) -> Result<(), AddressRule> {
-        addresses.iter().try_for_each(|address| self.judge(*address))
+    pub fn check_addresses(&self, addresses: &[IpAddr]) -> Result<(), EgressViolation> {
+        addresses.iter().try_for_each(|address| self.check_address(*address))
     }
+
+#[deprecated(note = "renamed to `check_addresses`")]
+pub fn judge_all(&self, addresses: &[IpAddr]) -> Result<(), EgressViolation> { self.check_addresses(addresses) }
 
     /// Checks the host of a URL returned by [`super::parse_url`].
     ///
     /// `localhost` and its subdomains are never looked up (RFC 6761). They map to whichever of the
     /// two loopback addresses the policy allows.
-    pub fn judge_url_host(&self, url: &Url) -> Result<Destination, AddressRule> {
-        let literal =
-            |address: IpAddr| self.judge(address).map(|()| Destination::Addresses(vec![address]));
+    pub fn check_url_host(&self, url: &Url) -> Result<Destination, EgressViolation> {
+        let check_literal =
+            |address: IpAddr| self.check_address(address).map(|()| Destination::Addresses(vec![address]));
         match url.host() {
-            Some(Host::Ipv4(address)) => literal(IpAddr::V4(address)),
-            Some(Host::Ipv6(address)) => literal(IpAddr::V6(address)),
+            Some(Host::Ipv4(address)) => check_literal(IpAddr::V4(address)),
+            Some(Host::Ipv6(address)) => check_literal(IpAddr::V6(address)),
             Some(Host::Domain(name)) if address::is_metadata_name(name) => {
-                Err(AddressRule::MetadataName(name.to_owned()))
+                Err(EgressViolation::MetadataName(name.to_owned()))
             }
-            Some(Host::Domain(name)) if is_localhost(name) => self.judge_localhost(),
+            Some(Host::Domain(name)) if is_localhost(name) => self.check_localhost(),
             Some(Host::Domain(name)) => Ok(Destination::Name(name.to_owned())),
             None => Ok(Destination::Name(String::new())),
         }
     }
 
-    fn judge_localhost(&self) -> Result<Destination, AddressRule> {
+#[deprecated(note = "renamed to `check_url_host`")]
+pub fn judge_url_host(&self, url: &Url) -> Result<Destination, EgressViolation> { self.check_url_host(url) }
+
+    fn check_localhost(&self) -> Result<Destination, EgressViolation> {
         let v4 = IpAddr::V4(Ipv4Addr::LOCALHOST);
-        let both = [IpAddr::V6(Ipv6Addr::LOCALHOST), v4];
-        let kept: Vec<IpAddr> = both.into_iter().filter(|a| self.judge(*a).is_ok()).collect();
-        if kept.is_empty() {
-            Err(AddressRule::NotPublic(v4))
+        let loopbacks = [IpAddr::V6(Ipv6Addr::LOCALHOST), v4];
+        let allowed: Vec<IpAddr> = loopbacks.into_iter().filter(|ip| self.check_address(*ip).is_ok()).collect();
+        if allowed.is_empty() {
+            Err(EgressViolation::NotPublic(v4))
         } else {
-            Ok(Destination::Addresses(kept))
+            Ok(Destination::Addresses(allowed))
         }
     }
 }
@@ -98,3 +110,7 @@ fn is_localhost(name: &str) -> bool {
     let name = name.strip_suffix('.').unwrap_or(name);
     name == "localhost" || name.ends_with(".localhost")
 }
+
+// Aliases that keep code written for earlier releases compiling.
+#[doc(hidden)]
+pub use self::{EgressViolation as AddressRule};

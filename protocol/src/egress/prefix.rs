@@ -1,7 +1,7 @@
 //! URL prefixes, which identify a deployment by an origin and an optional path.
 
 use super::parse_url;
-use crate::limits::TARGET_BYTES;
+use crate::limits::MAX_TARGET_BYTES;
 use std::fmt;
 use std::str::FromStr;
 use url::{Origin, Url};
@@ -17,12 +17,12 @@ impl FromStr for UrlPrefix {
     type Err = &'static str;
 
     fn from_str(text: &str) -> Result<Self, Self::Err> {
-        if text.len() > TARGET_BYTES {
+        if text.len() > MAX_TARGET_BYTES {
             return Err("must be at most 2048 bytes");
         }
         let url = parse_url(text.trim())
             .ok()
-            .filter(|it| it.query().is_none() && it.fragment().is_none());
+            .filter(|url| url.query().is_none() && url.fragment().is_none());
         let url = url.ok_or(
             "must be an http or https URL without a query, such as https://canary.example.com",
         )?;
@@ -31,8 +31,8 @@ impl FromStr for UrlPrefix {
 }
 
 impl fmt::Display for UrlPrefix {
-    fn fmt(&self, out: &mut fmt::Formatter<'_>) -> fmt::Result {
-        write!(out, "{}{}", self.origin.ascii_serialization(), self.path)
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        write!(f, "{}{}", self.origin.ascii_serialization(), self.path)
     }
 }
 
@@ -60,7 +60,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn redirect_stays_below_the_path_or_at_its_own_origin() {
+    fn redirect_must_stay_within_prefix_or_source_origin() {
         let prefix: UrlPrefix = " https://Shop.test:443/v2/ ".parse().unwrap();
         for (from, location, is_allowed) in [
             ("https://shop.test/v2/a", "b?c=d", true),

@@ -3,8 +3,8 @@
 //! Unlike a target URL, a proxy URL may contain a user name and password. These are stripped first,
 //! and the rest is validated like any other endpoint.
 
-use super::endpoint::{EndpointRule, parse_endpoint};
-use crate::limits::PROXY_CREDENTIAL_BYTES;
+use super::endpoint::{EndpointError, parse_endpoint};
+use crate::limits::MAX_PROXY_CREDENTIAL_BYTES;
 use url::Url;
 
 /// The protocol of a proxy.
@@ -39,7 +39,7 @@ impl std::fmt::Debug for Proxy {
 
 /// An error parsing a proxy URL. The message is worded to follow a field name.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, thiserror::Error)]
-pub enum ProxyRule {
+pub enum ProxyUrlError {
     #[error(
         "must be http://, https:// or socks5:// with a host and a port, such as http://proxy.example.com:3128"
     )]
@@ -49,44 +49,44 @@ pub enum ProxyRule {
     )]
     Credentials,
     #[error(transparent)]
-    Endpoint(#[from] EndpointRule),
+    Endpoint(#[from] EndpointError),
 }
 
 /// Parses `scheme://[user:password@]host:port`.
-pub fn parse_proxy(text: &str) -> Result<Proxy, ProxyRule> {
-    let (scheme, rest) = text.split_once("://").ok_or(ProxyRule::NotProxy)?;
+pub fn parse_proxy(text: &str) -> Result<Proxy, ProxyUrlError> {
+    let (scheme, rest) = text.split_once("://").ok_or(ProxyUrlError::NotProxy)?;
     let scheme = match scheme.to_ascii_lowercase().as_str() {
         "http" => ProxyScheme::Http,
         "https" => ProxyScheme::Https,
         "socks5" => ProxyScheme::Socks5,
-        _ => return Err(ProxyRule::NotProxy),
+        _ => return Err(ProxyUrlError::NotProxy),
     };
 
     let rest = rest.strip_suffix('/').unwrap_or(rest);
     let (credentials, endpoint) = match rest.rsplit_once('@') {
-        Some((credentials, endpoint)) => (Some(read_credentials(credentials)?), endpoint),
+        Some((credentials, endpoint)) => (Some(parse_credentials(credentials)?), endpoint),
         None => (None, rest),
     };
 
     let endpoint = parse_endpoint(endpoint)?;
-    let port = endpoint.port.ok_or(ProxyRule::NotProxy)?;
+    let port = endpoint.port.ok_or(ProxyUrlError::NotProxy)?;
     Ok(Proxy { scheme, url: endpoint.url, port, credentials })
 }
 
-fn read_credentials(text: &str) -> Result<(String, String), ProxyRule> {
-    let (user, password) = text.split_once(':').ok_or(ProxyRule::Credentials)?;
-    let lawful = |text: &str| {
-        let text = percent_decode(text).ok_or(ProxyRule::Credentials)?;
-        let fits = (1..=PROXY_CREDENTIAL_BYTES).contains(&text.len());
-        if fits && !text.chars().any(char::is_control) {
+fn parse_credentials(text: &str) -> Result<(String, String), ProxyUrlError> {
+    let (user, password) = text.split_once(':').ok_or(ProxyUrlError::Credentials)?;
+    let decode = |text: &str| {
+        let text = percent_decode(text).ok_or(ProxyUrlError::Credentials)?;
+        let has_valid_length = (1..=MAX_PROXY_CREDENTIAL_BYTES).contains(&text.len());
+        if has_valid_length && !text.chars().any(char::is_control) {
             Ok(text)
         } else {
-            Err(ProxyRule::Credentials)
+            Err(ProxyUrlError::Credentials)
         }
     };
 
-    let (user, password) = (lawful(user)?, lawful(password)?);
-    if user.contains(':') { Err(ProxyRule::Credentials) } else { Ok((user, password)) }
+    let (user, password) = (decode(user)?, decode(password)?);
+    if user.contains(':') { Err(ProxyUrlError::Credentials) } else { Ok((user, password)) }
 }
 
 /// Percent-decodes a URL's user name or password. Returns `None` if an escape is incomplete or the
@@ -97,14 +97,18 @@ pub fn percent_decode(text: &str) -> Option<String> {
     text.split('%').skip(1).all(is_escape).then(|| decoded.into_owned())
 }
 
+// Aliases that keep code written for earlier releases compiling.
+#[doc(hidden)]
+pub use self::{ProxyUrlError as ProxyRule};
+
 #[cfg(test)]
 mod tests {
     use super::*;
 
     #[test]
-    fn proxies_people_write() {
+    fn parses_valid_proxy_urls() {
         let credentials = |user: &str, password: &str| Some((user.to_owned(), password.to_owned()));
-        for (text, scheme, host, port, says) in [
+        for (text, scheme, host, port, expected_credentials) in [
             ("http://proxy.test:3128", ProxyScheme::Http, "proxy.test", 3128, None),
             ("HTTPS://proxy.test:443/", ProxyScheme::Https, "proxy.test", 443, None),
             ("socks5://[2001:db8::1]:1080", ProxyScheme::Socks5, "[2001:db8::1]", 1080, None),
@@ -114,14 +118,14 @@ mod tests {
             let proxy = parse_proxy(text).expect(text);
             assert_eq!((proxy.scheme, proxy.port), (scheme, port), "{text}");
             assert_eq!(proxy.url.host_str(), Some(host), "{text}");
-            assert_eq!(proxy.credentials, says, "{text}");
+            assert_eq!(proxy.credentials, expected_credentials, "{text}");
             assert!(!format!("{proxy:?}").contains("a:@"), "a password is never shown");
         }
     }
 
     #[test]
-    fn what_is_no_proxy() {
-        let long = format!("http://u:{}@h:1", "p".repeat(256));
+    fn rejects_invalid_proxy_urls() {
+        let long_password_url = format!("http://u:{}@h:1", "p".repeat(256));
         for text in [
             "",
             "proxy.test:3128",
@@ -141,12 +145,12 @@ mod tests {
             "http://u:%zz@h:1",
             "http://u:%f@h:1",
             "http://u:%ff@h:1",
-            &long,
+            &long_password_url,
         ] {
             assert!(parse_proxy(text).is_err(), "{text:?}");
         }
         // The last `@` is the separator, so the first is part of the password.
-        let odd = parse_proxy("http://u:p@h:1@i:2").expect("a proxy");
-        assert_eq!((odd.url.host_str(), odd.port), (Some("i"), 2));
+        let proxy = parse_proxy("http://u:p@h:1@i:2").expect("a proxy");
+        assert_eq!((proxy.url.host_str(), proxy.port), (Some("i"), 2));
     }
 }

@@ -9,7 +9,7 @@ use url::{Host, Url};
 
 /// An error parsing a target URL. The message is worded to follow a field name.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, thiserror::Error)]
-pub enum UrlRule {
+pub enum UrlError {
     #[error("must be an absolute http or https URL, such as https://example.com/health")]
     NotUrl,
     #[error("must have the scheme http or https")]
@@ -34,68 +34,68 @@ pub enum UrlRule {
 ///
 /// Hosts written with numbers in any base, full-width digits or international characters are
 /// canonicalised. A fragment is kept in the URL, but is never sent.
-pub fn parse_url(text: &str) -> Result<Url, UrlRule> {
+pub fn parse_url(text: &str) -> Result<Url, UrlError> {
     if text.chars().any(|c| c.is_control() || c.is_whitespace()) || text.contains("%00") {
-        return Err(UrlRule::ControlCharacter);
+        return Err(UrlError::ControlCharacter);
     }
-    judge_authority(authority(text)?)?;
+    validate_authority(extract_authority(text)?)?;
 
-    let url = Url::parse(text).map_err(|error| rule_for(error, text))?;
+    let url = Url::parse(text).map_err(|error| map_parse_error(error, text))?;
     if !matches!(url.scheme(), "http" | "https") {
-        return Err(UrlRule::Scheme);
+        return Err(UrlError::Scheme);
     }
     if !url.username().is_empty() || url.password().is_some() {
-        return Err(UrlRule::UserInfo);
+        return Err(UrlError::UserInfo);
     }
     if url.port() == Some(0) {
-        return Err(UrlRule::Port);
+        return Err(UrlError::Port);
     }
 
     match url.host() {
-        None => Err(UrlRule::Host),
-        Some(Host::Domain(name)) if !is_host_name(name) => Err(UrlRule::HostName),
+        None => Err(UrlError::Host),
+        Some(Host::Domain(name)) if !is_host_name(name) => Err(UrlError::HostName),
         Some(_) => Ok(url),
     }
 }
 
 /// Returns the part of the URL between `scheme://` and the path.
-fn authority(text: &str) -> Result<&str, UrlRule> {
-    let (scheme, rest) = text.split_once(':').ok_or(UrlRule::NotUrl)?;
-    let named = |word: &str| scheme.eq_ignore_ascii_case(word);
-    if !named("http") && !named("https") {
-        let scheme_like = scheme.starts_with(|c: char| c.is_ascii_alphabetic())
+fn extract_authority(text: &str) -> Result<&str, UrlError> {
+    let (scheme, rest) = text.split_once(':').ok_or(UrlError::NotUrl)?;
+    let has_scheme = |name: &str| scheme.eq_ignore_ascii_case(name);
+    if !has_scheme("http") && !has_scheme("https") {
+        let looks_like_scheme = scheme.starts_with(|c: char| c.is_ascii_alphabetic())
             && scheme.bytes().all(|b| b.is_ascii_alphanumeric() || b"+-.".contains(&b));
-        return Err(if scheme_like { UrlRule::Scheme } else { UrlRule::NotUrl });
+        return Err(if looks_like_scheme { UrlError::Scheme } else { UrlError::NotUrl });
     }
 
     let before_query = rest.split(['?', '#']).next().unwrap_or(rest);
     if before_query.contains('\\') {
-        return Err(UrlRule::Backslash);
+        return Err(UrlError::Backslash);
     }
-    let rest = rest.strip_prefix("//").ok_or(UrlRule::NotUrl)?;
+    let rest = rest.strip_prefix("//").ok_or(UrlError::NotUrl)?;
     Ok(rest.split(['/', '?', '#']).next().unwrap_or(rest))
 }
 
-fn judge_authority(authority: &str) -> Result<(), UrlRule> {
+fn validate_authority(authority: &str) -> Result<(), UrlError> {
     if authority.contains('@') {
-        return Err(UrlRule::UserInfo);
+        return Err(UrlError::UserInfo);
     }
     if authority.is_empty() || authority.starts_with(':') {
-        return Err(UrlRule::Host);
+        return Err(UrlError::Host);
     }
     if authority.starts_with('[') && authority.contains('%') {
-        return Err(UrlRule::ZoneId);
+        return Err(UrlError::ZoneId);
     }
     Ok(())
 }
 
-fn rule_for(error: url::ParseError, text: &str) -> UrlRule {
+fn map_parse_error(error: url::ParseError, text: &str) -> UrlError {
     match error {
-        url::ParseError::EmptyHost => UrlRule::Host,
-        url::ParseError::InvalidPort => UrlRule::Port,
-        url::ParseError::IdnaError | url::ParseError::InvalidDomainCharacter => UrlRule::HostName,
-        _ if text.contains("[") && text.contains("%25") => UrlRule::ZoneId,
-        _ => UrlRule::NotUrl,
+        url::ParseError::EmptyHost => UrlError::Host,
+        url::ParseError::InvalidPort => UrlError::Port,
+        url::ParseError::IdnaError | url::ParseError::InvalidDomainCharacter => UrlError::HostName,
+        _ if text.contains("[") && text.contains("%25") => UrlError::ZoneId,
+        _ => UrlError::NotUrl,
     }
 }
 
@@ -104,3 +104,7 @@ fn is_host_name(name: &str) -> bool {
     let name = name.strip_suffix('.').unwrap_or(name);
     name.len() <= 253 && name.split('.').all(|label| (1..=63).contains(&label.len()))
 }
+
+// Aliases that keep code written for earlier releases compiling.
+#[doc(hidden)]
+pub use self::{UrlError as UrlRule};

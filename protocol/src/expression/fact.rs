@@ -8,7 +8,7 @@ use super::error::Error;
 use super::json;
 use super::value::{List, Map, Text, Value};
 use crate::dns::RecordData;
-use crate::limits::{ASSERTION_STEPS, JSON_VALUES};
+use crate::limits::{MAX_ASSERTION_STEPS, MAX_JSON_VALUES};
 use crate::monitor::{Kind, RecordType};
 use crate::outcome::{DnsFacts, IcmpFacts, Observation, TlsFacts};
 use crate::probes::{self, FactInfo, FactType, FactValue};
@@ -48,8 +48,8 @@ pub(super) enum Fact {
     Ttl,
     Authoritative,
     Truncated,
-    Sent,
-    Received,
+    IcmpSent,
+    IcmpReceived,
     Loss,
     Rtt,
     RttMin,
@@ -59,20 +59,20 @@ pub(super) enum Fact {
     Now,
     Values,
     /// A fact declared by a monitor kind in [`crate::probes`].
-    Listed(&'static FactInfo),
+    ProbeDefined(&'static FactInfo),
 }
 
 /// A fact's type, as far as it is known at compile time.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
-pub(super) enum Sort {
+pub(super) enum StaticType {
     Bool,
-    Other,
+    NonBool,
     /// The type depends on the target's response.
-    Any,
+    Dynamic,
 }
 
-const HTTP: &[Kind] = &[Kind::Http];
-const SECURE: &[Kind] = &[
+const HTTP_KINDS: &[Kind] = &[Kind::Http];
+const TLS_KINDS: &[Kind] = &[
     Kind::Http,
     Kind::Tcp,
     Kind::Dns,
@@ -89,27 +89,27 @@ const SECURE: &[Kind] = &[
 /// Each built-in fact, with its name and the monitor kinds that provide it. Other facts are
 /// declared in [`crate::probes`].
 const FACTS: [(Fact, &str, &[Kind]); 38] = [
-    (Fact::Status, "response.status", HTTP),
-    (Fact::Body, "response.body", HTTP),
-    (Fact::Json, "response.json()", HTTP),
-    (Fact::Headers, "response.headers", HTTP),
-    (Fact::HttpVersion, "response.version", HTTP),
-    (Fact::Size, "response.size", HTTP),
-    (Fact::Redirects, "response.redirects", HTTP),
+    (Fact::Status, "response.status", HTTP_KINDS),
+    (Fact::Body, "response.body", HTTP_KINDS),
+    (Fact::Json, "response.json()", HTTP_KINDS),
+    (Fact::Headers, "response.headers", HTTP_KINDS),
+    (Fact::HttpVersion, "response.version", HTTP_KINDS),
+    (Fact::Size, "response.size", HTTP_KINDS),
+    (Fact::Redirects, "response.redirects", HTTP_KINDS),
     (Fact::Resolve, "phases.resolve", &Kind::ALL),
     (Fact::Connect, "phases.connect", &Kind::ALL),
     (Fact::Tls, "phases.tls", &Kind::ALL),
     (Fact::Processing, "phases.processing", &Kind::ALL),
     (Fact::Transfer, "phases.transfer", &Kind::ALL),
     (Fact::Total, "phases.total", &Kind::ALL),
-    (Fact::DaysLeft, "certificate.days_left", SECURE),
-    (Fact::ChainDaysLeft, "certificate.chain_days_left", SECURE),
-    (Fact::LifetimeDays, "certificate.lifetime_days", SECURE),
-    (Fact::Fingerprint, "certificate.fingerprint", SECURE),
-    (Fact::Subject, "certificate.subject", SECURE),
-    (Fact::Issuer, "certificate.issuer", SECURE),
-    (Fact::TlsVersion, "tls.version", SECURE),
-    (Fact::Cipher, "tls.cipher", SECURE),
+    (Fact::DaysLeft, "certificate.days_left", TLS_KINDS),
+    (Fact::ChainDaysLeft, "certificate.chain_days_left", TLS_KINDS),
+    (Fact::LifetimeDays, "certificate.lifetime_days", TLS_KINDS),
+    (Fact::Fingerprint, "certificate.fingerprint", TLS_KINDS),
+    (Fact::Subject, "certificate.subject", TLS_KINDS),
+    (Fact::Issuer, "certificate.issuer", TLS_KINDS),
+    (Fact::TlsVersion, "tls.version", TLS_KINDS),
+    (Fact::Cipher, "tls.cipher", TLS_KINDS),
     (Fact::Rcode, "dns.rcode", &[Kind::Dns]),
     (Fact::Answers, "dns.answers", &[Kind::Dns]),
     (Fact::Texts, "dns.texts", &[Kind::Dns]),
@@ -117,8 +117,8 @@ const FACTS: [(Fact, &str, &[Kind]); 38] = [
     (Fact::Ttl, "dns.ttl", &[Kind::Dns]),
     (Fact::Authoritative, "dns.authoritative", &[Kind::Dns]),
     (Fact::Truncated, "dns.truncated", &[Kind::Dns]),
-    (Fact::Sent, "icmp.sent", &[Kind::Icmp]),
-    (Fact::Received, "icmp.received", &[Kind::Icmp]),
+    (Fact::IcmpSent, "icmp.sent", &[Kind::Icmp]),
+    (Fact::IcmpReceived, "icmp.received", &[Kind::Icmp]),
     (Fact::Loss, "icmp.loss", &[Kind::Icmp]),
     (Fact::Rtt, "icmp.rtt", &[Kind::Icmp]),
     (Fact::RttMin, "icmp.rtt_min", &[Kind::Icmp]),
@@ -130,44 +130,44 @@ const FACTS: [(Fact, &str, &[Kind]); 38] = [
 ];
 
 /// Returns every fact along with its name.
-fn all() -> impl Iterator<Item = (Fact, &'static str)> {
-    let listed = probes::facts().map(|fact| (Fact::Listed(fact), fact.name));
-    FACTS.iter().map(|(fact, name, _)| (*fact, *name)).chain(listed)
+fn all_facts() -> impl Iterator<Item = (Fact, &'static str)> {
+    let probe_facts = probes::facts().map(|fact| (Fact::ProbeDefined(fact), fact.name));
+    FACTS.iter().map(|(fact, name, _)| (*fact, *name)).chain(probe_facts)
 }
 
 /// Returns the names of all variables available to expressions.
 pub(super) fn names() -> impl Iterator<Item = &'static str> {
-    all().map(|(_, name)| name)
+    all_facts().map(|(_, name)| name)
 }
 
 impl Fact {
-    pub(super) fn by_name(name: &str) -> Option<Self> {
-        all().find(|(_, other)| *other == name).map(|(fact, _)| fact)
+    pub(super) fn from_name(name: &str) -> Option<Self> {
+        all_facts().find(|(_, candidate)| *candidate == name).map(|(fact, _)| fact)
     }
 
     pub(super) fn name(self) -> &'static str {
-        all().find(|(fact, _)| *fact == self).map_or("", |(_, name)| name)
+        all_facts().find(|(fact, _)| *fact == self).map_or("", |(_, name)| name)
     }
 
     /// Returns `true` if checks of `kind` provide this fact.
-    pub(super) fn is_of(self, kind: Kind) -> bool {
+    pub(super) fn is_available_for(self, kind: Kind) -> bool {
         match self {
-            Self::Listed(fact) => fact.is_of(kind),
+            Self::ProbeDefined(fact) => fact.is_available_for(kind),
             _ => FACTS.iter().any(|(fact, _, kinds)| *fact == self && kinds.contains(&kind)),
         }
     }
 
-    pub(super) fn sort(self) -> Sort {
+    pub(super) fn static_type(self) -> StaticType {
         match self {
-            Self::Authoritative | Self::Truncated => Sort::Bool,
-            Self::Json => Sort::Any,
-            _ => Sort::Other,
+            Self::Authoritative | Self::Truncated => StaticType::Bool,
+            Self::Json => StaticType::Dynamic,
+            _ => StaticType::NonBool,
         }
     }
 
     /// Returns the fact's type name as given by [`Value::type_name`], or `None` if it is not a
     /// fixed scalar type.
-    pub(super) fn value_sort(self) -> Option<&'static str> {
+    pub(super) fn scalar_type_name(self) -> Option<&'static str> {
         match self {
             Self::Json
             | Self::Headers
@@ -186,14 +186,14 @@ impl Fact {
             | Self::Cipher
             | Self::Rcode
             | Self::TcpReceived => Some("a text"),
-            Self::Listed(fact) if fact.value == FactType::Text => Some("a text"),
+            Self::ProbeDefined(fact) if fact.value == FactType::Text => Some("a text"),
             _ => Some("a number"),
         }
     }
 
     /// Returns `true` if the value may appear in messages. Bodies never do, because they can
     /// contain anything.
-    pub(super) fn is_shown(self) -> bool {
+    pub(super) fn is_displayable(self) -> bool {
         !matches!(self, Self::Body | Self::TcpReceived)
     }
 }
@@ -203,24 +203,24 @@ pub type Values = serde_json::Map<String, serde_json::Value>;
 
 /// The evaluation context for one check result.
 ///
-/// All of a monitor's assertions share this context and its step budget ([`ASSERTION_STEPS`]).
+/// All of a monitor's assertions share this context and its step budget ([`MAX_ASSERTION_STEPS`]).
 #[derive(Debug)]
 pub struct Facts<'a> {
-    pub(super) seen: &'a Observation,
+    pub(super) observation: &'a Observation,
     headers: &'a [(String, String)],
     body: &'a [u8],
-    cut: bool,
+    is_truncated: bool,
     now_ms: i64,
     values: Option<&'a Values>,
     /// Multiplier for the step budget and the JSON value limit.
-    factor: u64,
-    steps: Cell<u64>,
+    limit_multiplier: u64,
+    remaining_steps: Cell<u64>,
     /// Headers with repeated values joined. Cached because an expression may read a header 100,000
     /// times.
-    joined: OnceCell<Vec<(&'a str, Cow<'a, str>)>>,
-    text: OnceCell<Cow<'a, str>>,
+    joined_headers: OnceCell<Vec<(&'a str, Cow<'a, str>)>>,
+    body_text: OnceCell<Cow<'a, str>>,
     json: OnceCell<Result<serde_json::Value, Error>>,
-    texts: OnceCell<Texts>,
+    dns_texts: OnceCell<DnsTexts>,
 }
 
 impl<'a> Facts<'a> {
@@ -230,25 +230,25 @@ impl<'a> Facts<'a> {
     /// `is_truncated` indicates that more was available. `now_ms` is in milliseconds since the Unix
     /// epoch.
     pub fn new(
-        seen: &'a Observation,
+        observation: &'a Observation,
         headers: &'a [(String, String)],
         body: &'a [u8],
-        cut: bool,
+        is_truncated: bool,
         now_ms: i64,
     ) -> Self {
         Self {
-            seen,
+            observation,
             headers,
             body,
-            cut,
+            is_truncated,
             now_ms,
             values: None,
-            factor: 1,
-            steps: Cell::new(ASSERTION_STEPS),
-            joined: OnceCell::new(),
-            text: OnceCell::new(),
+            limit_multiplier: 1,
+            remaining_steps: Cell::new(MAX_ASSERTION_STEPS),
+            joined_headers: OnceCell::new(),
+            body_text: OnceCell::new(),
             json: OnceCell::new(),
-            texts: OnceCell::new(),
+            dns_texts: OnceCell::new(),
         }
     }
 
@@ -260,18 +260,18 @@ impl<'a> Facts<'a> {
 
     /// Multiplies the step budget and the JSON value limit by `factor`.
     #[must_use]
-    pub fn with_factor(self, factor: u64) -> Self {
-        Self { factor, steps: Cell::new(factor * ASSERTION_STEPS), ..self }
+    pub fn with_factor(self, limit_multiplier: u64) -> Self {
+        Self { limit_multiplier, remaining_steps: Cell::new(limit_multiplier * MAX_ASSERTION_STEPS), ..self }
     }
 
     /// Returns the limit multiplier set by [`Self::with_factor`]. Defaults to 1.
     pub fn factor(&self) -> u64 {
-        self.factor
+        self.limit_multiplier
     }
 
     /// Resets the step budget for subsequent expressions.
     pub fn renew_budget(&self) {
-        self.steps.set(self.factor * ASSERTION_STEPS);
+        self.remaining_steps.set(self.limit_multiplier * MAX_ASSERTION_STEPS);
     }
 
     /// Returns the body parsed as JSON, or an error message. The result is cached.
@@ -286,88 +286,88 @@ impl<'a> Facts<'a> {
 
     /// Deducts `steps` from the budget, or returns an error if the budget is exhausted.
     pub(super) fn charge(&self, steps: usize) -> Result<(), Error> {
-        let left = self.steps.get().checked_sub(steps as u64);
-        self.steps.set(left.unwrap_or(0));
-        left.map(|_| ()).ok_or(Error::TooCostly(self.factor * ASSERTION_STEPS))
+        let remaining = self.remaining_steps.get().checked_sub(steps as u64);
+        self.remaining_steps.set(remaining.unwrap_or(0));
+        remaining.map(|_| ()).ok_or(Error::BudgetExceeded(self.limit_multiplier * MAX_ASSERTION_STEPS))
     }
 
     /// Returns the value of `fact`, or `None` if the check did not produce it (for example, the
     /// duration of a phase that never ran).
     pub(super) fn get(&self, fact: Fact) -> Result<Option<Value<'_>>, Error> {
-        let seen = self.seen;
-        let details = seen.details.as_deref();
+        let observation = self.observation;
+        let details = observation.details.as_deref();
         let icmp = details.and_then(|details| details.icmp.as_ref());
         let dns = details.and_then(|details| details.dns.as_ref());
         let tls = details.and_then(|details| details.tls.as_ref());
 
         Ok(match fact {
-            Fact::Status => seen.status.map(|status| Value::Int(i64::from(status))),
-            Fact::Body | Fact::TcpReceived => Some(lent(self.text())),
-            Fact::Json => Some(Value::of_json(self.json()?)),
+            Fact::Status => observation.status.map(|status| Value::Int(i64::from(status))),
+            Fact::Body | Fact::TcpReceived => Some(borrowed_text(self.body_text())),
+            Fact::Json => Some(Value::from_json(self.json()?)),
             Fact::Headers => {
-                Some(Value::Map(Map::Headers(self.joined.get_or_init(|| joined(self.headers)))))
+                Some(Value::Map(Map::Headers(self.joined_headers.get_or_init(|| join_headers(self.headers)))))
             }
             Fact::HttpVersion => {
-                details.and_then(|d| d.http.as_ref()).map(|http| lent(&http.version))
+                details.and_then(|d| d.http.as_ref()).map(|http| borrowed_text(&http.version))
             }
-            Fact::Size => Some(whole(seen.body_bytes)),
-            Fact::Redirects => Some(Value::Int(i64::from(seen.redirects))),
-            Fact::Resolve => seen.phases.resolve.map(millis),
-            Fact::Connect => seen.phases.connect.map(millis),
-            Fact::Tls => seen.phases.tls.map(millis),
-            Fact::Processing => seen.phases.processing.map(millis),
-            Fact::Transfer => seen.phases.transfer.map(millis),
-            Fact::Total => Some(millis(seen.phases.total())),
-            Fact::DaysLeft => seen.certificate_expires_s.map(|expires| self.days_until(expires)),
+            Fact::Size => Some(integer_value(observation.body_bytes)),
+            Fact::Redirects => Some(Value::Int(i64::from(observation.redirects))),
+            Fact::Resolve => observation.phases.resolve.map(duration_to_millis),
+            Fact::Connect => observation.phases.connect.map(duration_to_millis),
+            Fact::Tls => observation.phases.tls.map(duration_to_millis),
+            Fact::Processing => observation.phases.processing.map(duration_to_millis),
+            Fact::Transfer => observation.phases.transfer.map(duration_to_millis),
+            Fact::Total => Some(duration_to_millis(observation.phases.total())),
+            Fact::DaysLeft => observation.certificate_expires_s.map(|expires| self.days_until(expires)),
             Fact::ChainDaysLeft => tls.map(|tls| self.days_until(tls.chain_expires_s)),
             Fact::LifetimeDays => tls
                 .filter(|tls| tls.lifetime_s > 0)
                 .map(|tls| Value::Int(tls.lifetime_s.div_euclid(24 * 3600))),
-            Fact::Fingerprint => tls.map(|tls| lent(&tls.fingerprint)),
-            Fact::Subject => tls.map(|tls| lent(&tls.subject)),
-            Fact::Issuer => tls.map(|tls| lent(&tls.issuer)),
-            Fact::TlsVersion => tls.map(|tls: &TlsFacts| lent(&tls.version)),
-            Fact::Cipher => tls.map(|tls| lent(&tls.cipher)),
-            Fact::Rcode => dns.map(|dns| lent(&dns.rcode)),
-            Fact::Answers => dns.map(|dns| Value::List(List::Texts(&dns.answers))),
-            Fact::Texts => dns.map(|dns| Value::List(List::Texts(&self.texts(dns).joined))),
+            Fact::Fingerprint => tls.map(|tls| borrowed_text(&tls.fingerprint)),
+            Fact::Subject => tls.map(|tls| borrowed_text(&tls.subject)),
+            Fact::Issuer => tls.map(|tls| borrowed_text(&tls.issuer)),
+            Fact::TlsVersion => tls.map(|tls: &TlsFacts| borrowed_text(&tls.version)),
+            Fact::Cipher => tls.map(|tls| borrowed_text(&tls.cipher)),
+            Fact::Rcode => dns.map(|dns| borrowed_text(&dns.rcode)),
+            Fact::Answers => dns.map(|dns| Value::List(List::Strings(&dns.answers))),
+            Fact::Texts => dns.map(|dns| Value::List(List::Strings(&self.dns_texts(dns).joined))),
             Fact::TextParts => {
                 let Some(dns) = dns else { return Ok(None) };
-                let parts = &self.texts(dns).parts;
+                let parts = &self.dns_texts(dns).parts;
                 self.charge(parts.len())?;
-                let lists = parts.iter().map(|parts| Value::List(List::Texts(parts)));
+                let lists = parts.iter().map(|parts| Value::List(List::Strings(parts)));
                 Some(Value::list(lists.collect()))
             }
             Fact::Ttl => dns.and_then(|dns| dns.ttl_s).map(|ttl| Value::Int(i64::from(ttl))),
             Fact::Authoritative => dns.map(|dns| Value::Bool(dns.authoritative)),
             Fact::Truncated => dns.map(|dns| Value::Bool(dns.truncated)),
-            Fact::Sent => icmp.map(|icmp| Value::Int(i64::from(icmp.sent))),
-            Fact::Received => icmp.map(|icmp| Value::Int(i64::from(icmp.received))),
+            Fact::IcmpSent => icmp.map(|icmp| Value::Int(i64::from(icmp.sent))),
+            Fact::IcmpReceived => icmp.map(|icmp| Value::Int(i64::from(icmp.received))),
             Fact::Loss => icmp.map(|icmp| Value::Int(i64::from(IcmpFacts::loss_percent(icmp)))),
-            Fact::Rtt => icmp.and_then(|icmp| icmp.mean_us).map(micros),
-            Fact::RttMin => icmp.and_then(|icmp| icmp.min_us).map(micros),
-            Fact::RttMax => icmp.and_then(|icmp| icmp.max_us).map(micros),
-            Fact::Jitter => icmp.and_then(|icmp| icmp.jitter_us).map(micros),
+            Fact::Rtt => icmp.and_then(|icmp| icmp.mean_us).map(micros_to_millis),
+            Fact::RttMin => icmp.and_then(|icmp| icmp.min_us).map(micros_to_millis),
+            Fact::RttMax => icmp.and_then(|icmp| icmp.max_us).map(micros_to_millis),
+            Fact::Jitter => icmp.and_then(|icmp| icmp.jitter_us).map(micros_to_millis),
             Fact::Now => Some(Value::Time(self.now_ms)),
             Fact::Values => self.values.map(|values| Value::Map(Map::Json(values))),
-            Fact::Listed(fact) => {
-                details.and_then(|details| details.facts.get(fact)).map(|value| listed(fact, value))
+            Fact::ProbeDefined(fact) => {
+                details.and_then(|details| details.facts.get(fact)).map(|value| probe_fact_value(fact, value))
             }
         })
     }
 
-    fn text(&self) -> &str {
-        self.text.get_or_init(|| String::from_utf8_lossy(self.body))
+    fn body_text(&self) -> &str {
+        self.body_text.get_or_init(|| String::from_utf8_lossy(self.body))
     }
 
     fn json(&self) -> Result<&serde_json::Value, Error> {
-        let most = self.factor as usize * JSON_VALUES;
-        let read = || if self.cut { Err(Error::Cut) } else { json::read(self.body, most) };
-        self.json.get_or_init(read).as_ref().map_err(Clone::clone)
+        let max_values = self.limit_multiplier as usize * MAX_JSON_VALUES;
+        let parse = || if self.is_truncated { Err(Error::BodyTruncated) } else { json::parse(self.body, max_values) };
+        self.json.get_or_init(parse).as_ref().map_err(Clone::clone)
     }
 
-    fn texts(&self, dns: &DnsFacts) -> &Texts {
-        self.texts.get_or_init(|| Texts::of(&dns.answers))
+    fn dns_texts(&self, dns: &DnsFacts) -> &DnsTexts {
+        self.dns_texts.get_or_init(|| DnsTexts::from_answers(&dns.answers))
     }
 
     fn days_until(&self, expires_s: i64) -> Value<'static> {
@@ -376,15 +376,15 @@ impl<'a> Facts<'a> {
 }
 
 /// Combines repeated headers into one comma-separated value (RFC 9110, section 5.3).
-fn joined(headers: &[(String, String)]) -> Vec<(&str, Cow<'_, str>)> {
+fn join_headers(headers: &[(String, String)]) -> Vec<(&str, Cow<'_, str>)> {
     let mut by_name: BTreeMap<&str, Cow<'_, str>> = BTreeMap::new();
     for (name, value) in headers {
         match by_name.entry(name) {
-            Entry::Vacant(first) => {
-                first.insert(Cow::Borrowed(value));
+            Entry::Vacant(entry) => {
+                entry.insert(Cow::Borrowed(value));
             }
-            Entry::Occupied(mut list) => {
-                let list = list.get_mut().to_mut();
+            Entry::Occupied(mut entry) => {
+                let list = entry.get_mut().to_mut();
                 list.push_str(", ");
                 list.push_str(value);
             }
@@ -393,35 +393,35 @@ fn joined(headers: &[(String, String)]) -> Vec<(&str, Cow<'_, str>)> {
     by_name.into_iter().collect()
 }
 
-fn listed<'a>(fact: &FactInfo, value: &'a FactValue) -> Value<'a> {
+fn probe_fact_value<'a>(fact: &FactInfo, value: &'a FactValue) -> Value<'a> {
     match value {
-        FactValue::Number(took) if fact.value == FactType::Micros => {
-            Value::Double(*took as f64 / 1e3)
+        FactValue::Number(duration_us) if fact.value == FactType::Micros => {
+            Value::Double(*duration_us as f64 / 1e3)
         }
         FactValue::Number(number) => Value::Int(*number),
-        FactValue::Text(text) => lent(text),
+        FactValue::Text(text) => borrowed_text(text),
     }
 }
 
 /// DNS answers, with TXT records decoded to plain text.
 #[derive(Debug)]
-struct Texts {
+struct DnsTexts {
     /// Each answer with its strings concatenated, as TXT clients do (RFC 7208, section 3.3).
     joined: Vec<String>,
     /// The individual strings of each answer.
     parts: Vec<Vec<String>>,
 }
 
-impl Texts {
-    fn of(answers: &[String]) -> Self {
-        let parts: Vec<Vec<String>> = answers.iter().map(|answer| strings(answer)).collect();
+impl DnsTexts {
+    fn from_answers(answers: &[String]) -> Self {
+        let parts: Vec<Vec<String>> = answers.iter().map(|answer| split_txt_strings(answer)).collect();
         Self { joined: parts.iter().map(|parts| parts.concat()).collect(), parts }
     }
 }
 
 /// Splits a TXT answer into its strings. Other record types, which never start with a quote, are
 /// returned as a single string.
-fn strings(answer: &str) -> Vec<String> {
+fn split_txt_strings(answer: &str) -> Vec<String> {
     let data = answer.starts_with('"').then(|| RecordData::parse(RecordType::Txt, answer));
     match data {
         Some(Ok(RecordData::Txt(strings))) => {
@@ -431,20 +431,20 @@ fn strings(answer: &str) -> Vec<String> {
     }
 }
 
-fn lent(text: &str) -> Value<'_> {
-    Value::Text(Text::Lent(text))
+fn borrowed_text(text: &str) -> Value<'_> {
+    Value::Text(Text::Borrowed(text))
 }
 
-fn whole<'a>(number: u64) -> Value<'a> {
+fn integer_value<'a>(number: u64) -> Value<'a> {
     i64::try_from(number).map_or(Value::Uint(number), Value::Int)
 }
 
-fn millis<'a>(took: Duration) -> Value<'a> {
-    Value::Double(took.as_nanos() as f64 / 1e6)
+fn duration_to_millis<'a>(duration: Duration) -> Value<'a> {
+    Value::Double(duration.as_nanos() as f64 / 1e6)
 }
 
-fn micros<'a>(took: u64) -> Value<'a> {
-    Value::Double(took as f64 / 1e3)
+fn micros_to_millis<'a>(micros: u64) -> Value<'a> {
+    Value::Double(micros as f64 / 1e3)
 }
 
 #[cfg(test)]
@@ -452,22 +452,22 @@ mod tests {
     use super::*;
 
     #[test]
-    fn every_fact_has_one_name() {
-        for (fact, name) in all() {
-            assert_eq!(Fact::by_name(name), Some(fact));
+    fn fact_names_round_trip() {
+        for (fact, name) in all_facts() {
+            assert_eq!(Fact::from_name(name), Some(fact));
             assert_eq!(fact.name(), name);
         }
     }
 
     #[test]
-    fn a_repeated_header_is_joined_once_however_often_it_is_asked_for() {
-        let seen = Observation::bare(crate::outcome::Outcome::Ok, None, "");
+    fn repeated_headers_are_joined_and_cached() {
+        let observation = Observation::new(crate::outcome::Outcome::Ok, None, "");
         let headers = [("vary", "a"), ("age", "1"), ("vary", "b")]
             .map(|(name, value)| (name.to_owned(), value.to_owned()));
-        let facts = Facts::new(&seen, &headers, b"", false, 0);
+        let facts = Facts::new(&observation, &headers, b"", false, 0);
         let vary = || match facts.get(Fact::Headers) {
             Ok(Some(Value::Map(map))) => match map.get("Vary") {
-                Some(Value::Text(Text::Lent(text))) => text,
+                Some(Value::Text(Text::Borrowed(text))) => text,
                 other => panic!("not lent: {other:?}"),
             },
             other => panic!("no headers: {other:?}"),

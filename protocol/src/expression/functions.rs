@@ -3,7 +3,7 @@
 use super::error::Error;
 use super::fact::Facts;
 use super::node::Function;
-use super::operators::{BYTES_A_STEP, whole};
+use super::operators::{BYTES_PER_STEP, as_integer};
 use super::value::{Text, Value};
 use super::{texts, times};
 use crate::date::rfc3339;
@@ -14,11 +14,11 @@ pub(super) fn call<'a>(
     args: &[Value<'a>],
     facts: &Facts<'_>,
 ) -> Result<Value<'a>, Error> {
-    let refused =
-        |value: &Value<'_>| Error::Operand { name: function.as_str(), sort: value.sort() };
+    let invalid_operand =
+        |value: &Value<'_>| Error::InvalidOperand { name: function.as_str(), type_name: value.type_name() };
     for arg in args {
         if let Value::Text(text) = arg {
-            facts.charge(text.as_str().len() / BYTES_A_STEP)?;
+            facts.charge(text.as_str().len() / BYTES_PER_STEP)?;
         }
     }
 
@@ -28,8 +28,8 @@ pub(super) fn call<'a>(
         (Function::Substring, [Value::Text(text), bounds @ ..]) => {
             return texts::substring(text.as_str(), bounds);
         }
-        (Function::Split, [Value::Text(text), Value::Text(mark)]) => {
-            return texts::split(text.as_str(), mark.as_str(), facts);
+        (Function::Split, [Value::Text(text), Value::Text(separator)]) => {
+            return texts::split(text.as_str(), separator.as_str(), facts);
         }
         (Function::Replace, [Value::Text(text), Value::Text(old), Value::Text(new)]) => {
             return texts::replace([text, old, new].map(Text::as_str), facts);
@@ -37,55 +37,55 @@ pub(super) fn call<'a>(
         _ => {}
     }
     match args {
-        [Value::Text(text), Value::Text(part)] => {
-            of_two(function, text.as_str(), part.as_str()).ok_or_else(|| refused(&Value::Null))
+        [Value::Text(text), Value::Text(needle)] => {
+            call_string_search(function, text.as_str(), needle.as_str()).ok_or_else(|| invalid_operand(&Value::Null))
         }
-        [of, part] => Err(refused(if matches!(of, Value::Text(_)) { part } else { of })),
-        [Value::Text(text)] => of_text(function, text),
-        [value] => of_value(function, value, facts).unwrap_or_else(|| Err(refused(value))),
-        _ => Err(refused(
-            args.iter().find(|it| !matches!(it, Value::Text(_))).unwrap_or(&Value::Null),
+        [first, second] => Err(invalid_operand(if matches!(first, Value::Text(_)) { second } else { first })),
+        [Value::Text(text)] => call_on_string(function, text),
+        [value] => call_on_value(function, value, facts).unwrap_or_else(|| Err(invalid_operand(value))),
+        _ => Err(invalid_operand(
+            args.iter().find(|arg| !matches!(arg, Value::Text(_))).unwrap_or(&Value::Null),
         )),
     }
 }
 
-fn of_two<'a>(function: Function, text: &str, part: &str) -> Option<Value<'a>> {
+fn call_string_search<'a>(function: Function, text: &str, needle: &str) -> Option<Value<'a>> {
     Some(Value::Bool(match function {
-        Function::Contains => text.contains(part),
-        Function::StartsWith => text.starts_with(part),
-        Function::EndsWith => text.ends_with(part),
-        Function::IndexOf => return Some(texts::index_of(text, part)),
+        Function::Contains => text.contains(needle),
+        Function::StartsWith => text.starts_with(needle),
+        Function::EndsWith => text.ends_with(needle),
+        Function::IndexOf => return Some(texts::index_of(text, needle)),
         _ => return None,
     }))
 }
 
-fn of_text<'a>(function: Function, text: &Text<'a>) -> Result<Value<'a>, Error> {
-    let unread = || Error::Operand { name: function.as_str(), sort: "a text that is no number" };
-    let str = text.as_str();
+fn call_on_string<'a>(function: Function, text: &Text<'a>) -> Result<Value<'a>, Error> {
+    let not_a_number = || Error::InvalidOperand { name: function.as_str(), type_name: "a text that is no number" };
+    let input = text.as_str();
     Ok(match function {
-        Function::LowerAscii => Value::text(str.to_ascii_lowercase()),
-        Function::UpperAscii => Value::text(str.to_ascii_uppercase()),
-        Function::Trim => Value::text(str.trim()),
-        Function::Size => Value::Int(i64::try_from(str.chars().count()).unwrap_or(i64::MAX)),
-        Function::Int => Value::Int(str.parse().map_err(|_| unread())?),
-        Function::Uint => Value::Uint(str.parse().map_err(|_| unread())?),
-        Function::Double => Value::Double(str.parse().map_err(|_| unread())?),
-        Function::Text => Value::Text(text.clone()),
+        Function::LowerAscii => Value::text(input.to_ascii_lowercase()),
+        Function::UpperAscii => Value::text(input.to_ascii_uppercase()),
+        Function::Trim => Value::text(input.trim()),
+        Function::Size => Value::Int(i64::try_from(input.chars().count()).unwrap_or(i64::MAX)),
+        Function::Int => Value::Int(input.parse().map_err(|_| not_a_number())?),
+        Function::Uint => Value::Uint(input.parse().map_err(|_| not_a_number())?),
+        Function::Double => Value::Double(input.parse().map_err(|_| not_a_number())?),
+        Function::ToString => Value::Text(text.clone()),
         _ => {
-            return Err(Error::Operand { name: function.as_str(), sort: "one text" });
+            return Err(Error::InvalidOperand { name: function.as_str(), type_name: "one text" });
         }
     })
 }
 
 /// Calls a unary function on a non-string value. Returns `None` if the function does not support
 /// the value's type.
-fn of_value<'a>(
+fn call_on_value<'a>(
     function: Function,
     value: &Value<'a>,
     facts: &Facts<'_>,
 ) -> Option<Result<Value<'a>, Error>> {
     let overflow = || Error::Overflow(function.as_str());
-    let number = match (whole(value), value) {
+    let number = match (as_integer(value), value) {
         // Round towards zero. Out-of-range numbers are rejected by the conversions below.
         (None, Value::Double(double)) if double.is_finite() => Some(*double as i128),
         (number, _) => number,
@@ -95,14 +95,14 @@ fn of_value<'a>(
     Some(match (function, value) {
         (Function::Size, Value::List(list)) => Ok(size(list.len())),
         (Function::Size, Value::Map(map)) => facts.charge(1).map(|()| size(map.len())),
-        (Function::Text, Value::Bool(value)) => Ok(Value::text(value.to_string())),
-        (Function::Text, Value::Double(value)) => Ok(Value::text(value.to_string())),
-        (Function::Text, Value::Time(ms)) => Ok(Value::text(rfc3339(*ms))),
-        (Function::Text, Value::Duration(ms)) => Ok(Value::text(times::duration_text(*ms))),
+        (Function::ToString, Value::Bool(value)) => Ok(Value::text(value.to_string())),
+        (Function::ToString, Value::Double(value)) => Ok(Value::text(value.to_string())),
+        (Function::ToString, Value::Time(ms)) => Ok(Value::text(rfc3339(*ms))),
+        (Function::ToString, Value::Duration(ms)) => Ok(Value::text(times::format_duration(*ms))),
         (Function::Int, Value::Time(ms) | Value::Duration(ms)) => {
             Ok(Value::Int(ms.div_euclid(1_000)))
         }
-        (Function::Text, _) => Ok(Value::text(number?.to_string())),
+        (Function::ToString, _) => Ok(Value::text(number?.to_string())),
         (Function::Int, Value::Double(value)) if !value.is_finite() => Err(overflow()),
         (Function::Uint, Value::Double(value)) if !value.is_finite() => Err(overflow()),
         (Function::Int, _) => i64::try_from(number?).map(Value::Int).map_err(|_| overflow()),

@@ -1,208 +1,208 @@
 //! Lowers the CEL syntax tree to nodes that can be evaluated, rejecting unknown variables and
 //! functions, invalid patterns and expressions that exceed the limits.
 
-use super::Rule;
+use super::CompileError;
 use super::fact::{Fact, names};
-use super::node::{FUNCTIONS, Function, Loop, LoopNode, Node, Operator};
+use super::node::{FUNCTIONS, Function, LoopKind, LoopNode, Node, Operator};
 use super::times;
-use crate::limits::{ASSERTION_DEPTH, ASSERTION_LOOPS, ASSERTION_NODES};
+use crate::limits::{MAX_ASSERTION_DEPTH, MAX_ASSERTION_LOOPS, MAX_ASSERTION_NODES};
 use crate::pattern::Pattern;
-use crate::problem::shown;
+use crate::problem::redact_path;
 use cel::IdedExpr;
 use cel::common::ast::{CallExpr, EntryExpr, Expr, ListExpr, LiteralValue, MapExpr, operators};
 
 #[derive(Debug, Default)]
 pub(super) struct Lowering {
-    nodes: usize,
+    node_count: usize,
     depth: usize,
-    loops: usize,
+    loop_depth: usize,
     /// Variable names bound by the enclosing loops.
     scope: Vec<String>,
 }
 
 impl Lowering {
-    pub(super) fn node(&mut self, expr: &IdedExpr) -> Result<Node, Rule> {
-        self.nodes += 1;
+    pub(super) fn lower_expr(&mut self, expr: &IdedExpr) -> Result<Node, CompileError> {
+        self.node_count += 1;
         self.depth += 1;
-        if self.nodes > ASSERTION_NODES {
-            return Err(Rule::Nodes);
+        if self.node_count > MAX_ASSERTION_NODES {
+            return Err(CompileError::Nodes);
         }
-        if self.depth > ASSERTION_DEPTH {
-            return Err(Rule::Depth);
+        if self.depth > MAX_ASSERTION_DEPTH {
+            return Err(CompileError::Depth);
         }
 
         let node = match &expr.expr {
-            Expr::Literal(literal) => literal_node(literal)?,
-            Expr::Ident(name) => self.name(name)?,
-            Expr::Select(select) => match fact_of(&expr.expr)? {
+            Expr::Literal(literal) => lower_literal(literal)?,
+            Expr::Ident(name) => self.resolve_ident(name)?,
+            Expr::Select(select) => match resolve_fact(&expr.expr)? {
                 Some(fact) => Node::Fact(fact),
-                None => Node::Field(self.boxed(&select.operand)?, select.field.clone()),
+                None => Node::Field(self.lower_boxed(&select.operand)?, select.field.clone()),
             },
-            Expr::List(ListExpr { elements, .. }) => Node::List(self.all(elements)?),
-            Expr::Map(map) => self.map(map)?,
-            Expr::Call(call) => self.call(call)?,
-            Expr::Struct(_) => return Err(Rule::Unknown("messages such as `Name{…}`".to_owned())),
-            Expr::Comprehension(_) | Expr::Unspecified => return Err(Rule::Syntax(String::new())),
+            Expr::List(ListExpr { elements, .. }) => Node::List(self.lower_all(elements)?),
+            Expr::Map(map) => self.lower_map(map)?,
+            Expr::Call(call) => self.lower_call(call)?,
+            Expr::Struct(_) => return Err(CompileError::Unknown("messages such as `Name{…}`".to_owned())),
+            Expr::Comprehension(_) | Expr::Unspecified => return Err(CompileError::Syntax(String::new())),
         };
 
         self.depth -= 1;
         Ok(node)
     }
 
-    fn boxed(&mut self, expr: &IdedExpr) -> Result<Box<Node>, Rule> {
-        self.node(expr).map(Box::new)
+    fn lower_boxed(&mut self, expr: &IdedExpr) -> Result<Box<Node>, CompileError> {
+        self.lower_expr(expr).map(Box::new)
     }
 
-    fn all(&mut self, exprs: &[IdedExpr]) -> Result<Vec<Node>, Rule> {
-        exprs.iter().map(|expr| self.node(expr)).collect()
+    fn lower_all(&mut self, exprs: &[IdedExpr]) -> Result<Vec<Node>, CompileError> {
+        exprs.iter().map(|expr| self.lower_expr(expr)).collect()
     }
 
     /// Lowers exactly `N` operands.
-    fn operands<const N: usize>(&mut self, exprs: &[IdedExpr]) -> Result<Box<[Node; N]>, Rule> {
-        let nodes = self.all(exprs)?.into_boxed_slice();
-        nodes.try_into().map_err(|_| Rule::Syntax(String::new()))
+    fn lower_operands<const N: usize>(&mut self, exprs: &[IdedExpr]) -> Result<Box<[Node; N]>, CompileError> {
+        let nodes = self.lower_all(exprs)?.into_boxed_slice();
+        nodes.try_into().map_err(|_| CompileError::Syntax(String::new()))
     }
 
-    fn name(&self, name: &str) -> Result<Node, Rule> {
-        if let Some(place) = self.scope.iter().rposition(|variable| variable == name) {
-            return Ok(Node::Variable(place, name.to_owned()));
+    fn resolve_ident(&self, name: &str) -> Result<Node, CompileError> {
+        if let Some(index) = self.scope.iter().rposition(|variable| variable == name) {
+            return Ok(Node::Variable(index, name.to_owned()));
         }
-        if let Some(fact) = Fact::by_name(name) {
+        if let Some(fact) = Fact::from_name(name) {
             return Ok(Node::Fact(fact));
         }
 
-        let section = format!("{name}.");
-        let fields = names().filter_map(|fact| fact.strip_prefix(&section));
+        let prefix = format!("{name}.");
+        let fields = names().filter_map(|fact| fact.strip_prefix(&prefix));
         let fields: Vec<&str> = fields.collect();
         if fields.is_empty() {
-            Err(unknown(name))
+            Err(unknown_name_error(name))
         } else {
-            Err(Rule::Field(name.to_owned(), fields.join(", ")))
+            Err(CompileError::Field(name.to_owned(), fields.join(", ")))
         }
     }
 
-    fn map(&mut self, map: &MapExpr) -> Result<Node, Rule> {
+    fn lower_map(&mut self, map: &MapExpr) -> Result<Node, CompileError> {
         let mut entries = Vec::with_capacity(map.entries.len());
         for entry in &map.entries {
             let EntryExpr::MapEntry(entry) = &entry.expr else {
-                return Err(Rule::Syntax(String::new()));
+                return Err(CompileError::Syntax(String::new()));
             };
-            entries.push((self.node(&entry.key)?, self.node(&entry.value)?));
+            entries.push((self.lower_expr(&entry.key)?, self.lower_expr(&entry.value)?));
         }
         Ok(Node::Map(entries))
     }
 
-    fn call(&mut self, call: &CallExpr) -> Result<Node, Rule> {
-        if let Some(fact) = called_fact(call) {
+    fn lower_call(&mut self, call: &CallExpr) -> Result<Node, CompileError> {
+        if let Some(fact) = resolve_method_fact(call) {
             return Ok(Node::Fact(fact));
         }
         let args = &call.args[..];
-        if let Some(operator) = binary(&call.func_name) {
-            return Ok(Node::Binary(operator, self.operands(args)?));
+        if let Some(operator) = parse_binary_operator(&call.func_name) {
+            return Ok(Node::Binary(operator, self.lower_operands(args)?));
         }
 
         match (&*call.func_name, call.target.as_deref(), args) {
-            (operators::LOGICAL_AND, ..) => Ok(Node::And(self.operands(args)?)),
-            (operators::LOGICAL_OR, ..) => Ok(Node::Or(self.operands(args)?)),
-            (operators::LOGICAL_NOT, _, [of]) => Ok(Node::Not(self.boxed(of)?)),
-            (operators::NEGATE, _, [of]) => Ok(Node::Negate(self.boxed(of)?)),
-            (operators::INDEX, ..) => Ok(Node::Index(self.operands(args)?)),
-            (operators::CONDITIONAL, ..) => Ok(Node::If(self.operands(args)?)),
-            (operators::HAS, None, [of]) => self.has(of),
+            (operators::LOGICAL_AND, ..) => Ok(Node::And(self.lower_operands(args)?)),
+            (operators::LOGICAL_OR, ..) => Ok(Node::Or(self.lower_operands(args)?)),
+            (operators::LOGICAL_NOT, _, [operand]) => Ok(Node::Not(self.lower_boxed(operand)?)),
+            (operators::NEGATE, _, [operand]) => Ok(Node::Negate(self.lower_boxed(operand)?)),
+            (operators::INDEX, ..) => Ok(Node::Index(self.lower_operands(args)?)),
+            (operators::CONDITIONAL, ..) => Ok(Node::If(self.lower_operands(args)?)),
+            (operators::HAS, None, [operand]) => self.lower_has(operand),
             ("matches", Some(text), [pattern]) | ("matches", None, [text, pattern]) => {
-                let pattern = Pattern::parse(literal(pattern)?)?;
-                Ok(Node::Matches(self.boxed(text)?, Box::new(pattern)))
+                let pattern = Pattern::parse(pattern_literal(pattern)?)?;
+                Ok(Node::Matches(self.lower_boxed(text)?, Box::new(pattern)))
             }
             ("extract", Some(text), [pattern]) => {
-                let pattern = Pattern::parse_with_groups(literal(pattern)?)?;
-                Ok(Node::Extract(self.boxed(text)?, Box::new(pattern)))
+                let pattern = Pattern::parse_with_groups(pattern_literal(pattern)?)?;
+                Ok(Node::Extract(self.lower_boxed(text)?, Box::new(pattern)))
             }
-            (name, Some(range), args) if loop_named(name).is_some() => {
-                self.go_through(name, range, args)
+            (name, Some(range), args) if parse_loop_kind(name).is_some() => {
+                self.lower_loop(name, range, args)
             }
-            (name, target, args) => self.function(name, target, args),
+            (name, target, args) => self.lower_function(name, target, args),
         }
     }
 
-    fn has(&mut self, of: &IdedExpr) -> Result<Node, Rule> {
-        if let Some(fact) = fact_of(&of.expr)? {
+    fn lower_has(&mut self, operand: &IdedExpr) -> Result<Node, CompileError> {
+        if let Some(fact) = resolve_fact(&operand.expr)? {
             return Ok(Node::HasFact(fact));
         }
-        match &of.expr {
+        match &operand.expr {
             Expr::Select(select) => {
-                Ok(Node::Has(self.boxed(&select.operand)?, select.field.clone()))
+                Ok(Node::Has(self.lower_boxed(&select.operand)?, select.field.clone()))
             }
-            _ => Err(Rule::Has),
+            _ => Err(CompileError::Has),
         }
     }
 
-    fn go_through(
+    fn lower_loop(
         &mut self,
         name: &str,
         range: &IdedExpr,
         args: &[IdedExpr],
-    ) -> Result<Node, Rule> {
-        let kind = loop_named(name).ok_or_else(|| Rule::Unknown(shown(name)))?;
-        let (variable, test, becomes) = match (kind, args) {
-            (Loop::Map, [variable, becomes]) => (variable, None, Some(becomes)),
-            (Loop::Map, [variable, test, becomes]) => (variable, Some(test), Some(becomes)),
-            (Loop::Map, _) => return Err(Rule::Arguments("map".to_owned(), "2 or 3")),
-            (_, [variable, test]) => (variable, Some(test), None),
-            _ => return Err(Rule::Arguments(name.to_owned(), "2")),
+    ) -> Result<Node, CompileError> {
+        let kind = parse_loop_kind(name).ok_or_else(|| CompileError::Unknown(redact_path(name)))?;
+        let (variable, predicate, transform) = match (kind, args) {
+            (LoopKind::Map, [variable, transform]) => (variable, None, Some(transform)),
+            (LoopKind::Map, [variable, predicate, transform]) => (variable, Some(predicate), Some(transform)),
+            (LoopKind::Map, _) => return Err(CompileError::Arguments("map".to_owned(), "2 or 3")),
+            (_, [variable, predicate]) => (variable, Some(predicate), None),
+            _ => return Err(CompileError::Arguments(name.to_owned(), "2")),
         };
-        let Expr::Ident(variable) = &variable.expr else { return Err(Rule::Variable) };
+        let Expr::Ident(variable) = &variable.expr else { return Err(CompileError::Variable) };
 
         // Lower the range first, because the loop variable is not in scope there.
-        let range = self.node(range)?;
-        self.loops += 1;
-        if self.loops > ASSERTION_LOOPS {
-            return Err(Rule::Loops);
+        let range = self.lower_expr(range)?;
+        self.loop_depth += 1;
+        if self.loop_depth > MAX_ASSERTION_LOOPS {
+            return Err(CompileError::Loops);
         }
 
         self.scope.push(variable.clone());
-        let test = test.map(|test| self.node(test)).transpose()?;
-        let becomes = becomes.map(|becomes| self.node(becomes)).transpose()?;
+        let predicate = predicate.map(|predicate| self.lower_expr(predicate)).transpose()?;
+        let transform = transform.map(|transform| self.lower_expr(transform)).transpose()?;
         self.scope.pop();
-        self.loops -= 1;
-        Ok(Node::Loop(kind, Box::new(LoopNode { range, test, becomes })))
+        self.loop_depth -= 1;
+        Ok(Node::Loop(kind, Box::new(LoopNode { range, predicate, transform })))
     }
 
-    fn function(
+    fn lower_function(
         &mut self,
         name: &str,
         target: Option<&IdedExpr>,
         args: &[IdedExpr],
-    ) -> Result<Node, Rule> {
-        let own = usize::from(target.is_some());
-        let named = FUNCTIONS.iter().filter(|it| it.1 == name && it.2 == target.is_some());
-        let mut forms = named.map(|(function, _, _, wanted)| (*function, wanted - own)).peekable();
-        let Some((_, fewest)) = forms.peek().copied() else {
-            return Err(unknown(&format!("{name}()")));
+    ) -> Result<Node, CompileError> {
+        let receiver_count = usize::from(target.is_some());
+        let candidates = FUNCTIONS.iter().filter(|entry| entry.1 == name && entry.2 == target.is_some());
+        let mut overloads = candidates.map(|(function, _, _, arity)| (*function, arity - receiver_count)).peekable();
+        let Some((_, min_args)) = overloads.peek().copied() else {
+            return Err(unknown_name_error(&format!("{name}()")));
         };
 
-        let nodes = target.into_iter().chain(args).map(|expr| self.node(expr));
+        let nodes = target.into_iter().chain(args).map(|expr| self.lower_expr(expr));
         let nodes = nodes.collect::<Result<Vec<_>, _>>()?;
-        let Some((function, _)) = forms.find(|(_, wanted)| *wanted == args.len()) else {
-            return Err(Rule::Arguments(name.to_owned(), ["no", "1", "2"][fewest]));
+        let Some((function, _)) = overloads.find(|(_, arity)| *arity == args.len()) else {
+            return Err(CompileError::Arguments(name.to_owned(), ["no", "1", "2"][min_args]));
         };
 
         // Validate duration literals now, because a typo would otherwise fail every check.
         if let (Function::Duration, [Node::Text(text)]) = (function, &nodes[..]) {
-            times::duration(text).map_err(|_| Rule::Duration)?;
+            times::duration(text).map_err(|_| CompileError::Duration)?;
         }
         Ok(Node::Call(function, nodes))
     }
 }
 
 /// Returns the source of a pattern, which must be a string literal.
-fn literal(pattern: &IdedExpr) -> Result<&str, Rule> {
+fn pattern_literal(pattern: &IdedExpr) -> Result<&str, CompileError> {
     match &pattern.expr {
         Expr::Literal(LiteralValue::String(source)) => Ok(source.inner()),
-        _ => Err(Rule::PatternLiteral),
+        _ => Err(CompileError::PatternLiteral),
     }
 }
 
-fn literal_node(literal: &LiteralValue) -> Result<Node, Rule> {
+fn lower_literal(literal: &LiteralValue) -> Result<Node, CompileError> {
     Ok(match literal {
         LiteralValue::Null => Node::Null,
         LiteralValue::Boolean(value) => Node::Bool(*value.inner()),
@@ -210,13 +210,13 @@ fn literal_node(literal: &LiteralValue) -> Result<Node, Rule> {
         LiteralValue::UInt(value) => Node::Uint(*value.inner()),
         LiteralValue::Double(value) => Node::Double(*value.inner()),
         LiteralValue::String(value) => Node::Text(value.inner().to_owned()),
-        LiteralValue::Bytes(_) => return Err(Rule::Unknown("bytes such as b\"…\"".to_owned())),
+        LiteralValue::Bytes(_) => return Err(CompileError::Unknown("bytes such as b\"…\"".to_owned())),
     })
 }
 
 /// Resolves a `section.field` expression to a fact. Returns `None` if the section is unknown, and
 /// an error if a known section has no such field.
-fn fact_of(expr: &Expr) -> Result<Option<Fact>, Rule> {
+fn resolve_fact(expr: &Expr) -> Result<Option<Fact>, CompileError> {
     let Expr::Select(select) = expr else { return Ok(None) };
     let Expr::Ident(section) = &select.operand.expr else { return Ok(None) };
     let prefix = format!("{section}.");
@@ -224,39 +224,39 @@ fn fact_of(expr: &Expr) -> Result<Option<Fact>, Rule> {
         return Ok(None);
     }
     let name = format!("{prefix}{}", select.field);
-    Fact::by_name(&name).map(Some).ok_or_else(|| unknown(&name))
+    Fact::from_name(&name).map(Some).ok_or_else(|| unknown_name_error(&name))
 }
 
 /// Resolves a fact that is written as a method call, such as `response.json()`.
-fn called_fact(call: &CallExpr) -> Option<Fact> {
+fn resolve_method_fact(call: &CallExpr) -> Option<Fact> {
     let Expr::Ident(section) = &call.target.as_deref()?.expr else { return None };
     let name = format!("{section}.{}()", call.func_name);
-    if call.args.is_empty() { Fact::by_name(&name) } else { None }
+    if call.args.is_empty() { Fact::from_name(&name) } else { None }
 }
 
-fn unknown(name: &str) -> Rule {
+fn unknown_name_error(name: &str) -> CompileError {
     let nearest = names()
         .map(|fact| (strsim::levenshtein(fact, name), fact))
         .min()
         .filter(|(distance, fact)| *distance <= 1 + fact.len() / 6);
     match nearest {
-        Some((_, fact)) => Rule::Misspelt(shown(name), fact),
-        None => Rule::Unknown(shown(name)),
+        Some((_, fact)) => CompileError::Misspelt(redact_path(name), fact),
+        None => CompileError::Unknown(redact_path(name)),
     }
 }
 
-fn loop_named(name: &str) -> Option<Loop> {
+fn parse_loop_kind(name: &str) -> Option<LoopKind> {
     Some(match name {
-        "all" => Loop::All,
-        "exists" => Loop::Exists,
-        "exists_one" | "existsOne" => Loop::ExistsOne,
-        "filter" => Loop::Filter,
-        "map" => Loop::Map,
+        "all" => LoopKind::All,
+        "exists" => LoopKind::Exists,
+        "exists_one" | "existsOne" => LoopKind::ExistsOne,
+        "filter" => LoopKind::Filter,
+        "map" => LoopKind::Map,
         _ => return None,
     })
 }
 
-fn binary(name: &str) -> Option<Operator> {
+fn parse_binary_operator(name: &str) -> Option<Operator> {
     Some(match name {
         operators::ADD => Operator::Add,
         operators::SUBSTRACT => Operator::Subtract,

@@ -4,41 +4,41 @@ use super::error::Error;
 use super::evaluate::evaluate;
 use super::fact::Facts;
 use super::node::Node;
-use super::times::duration_text;
+use super::times::format_duration;
 use super::value::{Map, Value};
 use crate::date::rfc3339;
 use crate::failure::FailureMessage;
 use crate::redaction::excerpt;
 
 /// Maximum number of characters of an expression to include in a message.
-const SOURCE_CHARS: usize = 200;
+const MAX_SOURCE_CHARS: usize = 200;
 /// Maximum number of characters of a value to include in a message.
-const VALUE_CHARS: usize = 60;
+const MAX_VALUE_CHARS: usize = 60;
 /// Maximum number of values to include in a message.
-const VALUES: usize = 4;
+const MAX_VALUES: usize = 4;
 
 /// Formats the message for an assertion that evaluated to false, for example:
 ///
 /// > `response.json().status == "ok"` is false: response.json().status is "degraded"
-pub(super) fn is_false(source: &str, root: &Node, facts: &Facts<'_>) -> FailureMessage {
+pub(super) fn assertion_failed(source: &str, root: &Node, facts: &Facts<'_>) -> FailureMessage {
     let mut message =
-        FailureMessage::assertion(format!("`{}` is false", excerpt(source, SOURCE_CHARS)));
-    let mut named = Vec::new();
-    paths(root, &mut named);
+        FailureMessage::assertion(format!("`{}` is false", excerpt(source, MAX_SOURCE_CHARS)));
+    let mut static_paths = Vec::new();
+    collect_static_paths(root, &mut static_paths);
 
-    let mut before = ": ";
-    for (path, node) in named.into_iter().take(VALUES) {
-        let label = format!("{before}{path} is ");
+    let mut separator = ": ";
+    for (path, node) in static_paths.into_iter().take(MAX_VALUES) {
+        let label = format!("{separator}{path} is ");
         message = match evaluate(node, facts) {
-            Ok(Value::Text(text)) if node.fixed_path().is_none_or(|fact| fact.is_shown()) => {
-                let value = excerpt(text.as_str(), VALUE_CHARS);
+            Ok(Value::Text(text)) if node.static_path_root().is_none_or(|fact| fact.is_displayable()) => {
+                let value = excerpt(text.as_str(), MAX_VALUE_CHARS);
                 message.append(&label).append("\"").append_value(&path, &value).append("\"")
             }
             Ok(value) => message.append(&label).append(&describe(&value)),
-            Err(Error::TooCostly(_)) => break,
+            Err(Error::BudgetExceeded(_)) => break,
             Err(_) => message.append(&label).append("not there"),
         };
-        before = ", ";
+        separator = ", ";
     }
     message
 }
@@ -46,24 +46,24 @@ pub(super) fn is_false(source: &str, root: &Node, facts: &Facts<'_>) -> FailureM
 /// Formats the message for an expression that could not be evaluated, for example:
 ///
 /// > `response.json().status == "ok"` has no value: response.json().status is not there
-pub(super) fn has_no_value(source: &str, error: &Error) -> FailureMessage {
+pub(super) fn evaluation_failed(source: &str, error: &Error) -> FailureMessage {
     let error = error.to_string();
-    FailureMessage::trusted(format!("`{}` has no value: ", excerpt(source, SOURCE_CHARS)))
-        .append(&excerpt(&error, SOURCE_CHARS))
+    FailureMessage::trusted(format!("`{}` has no value: ", excerpt(source, MAX_SOURCE_CHARS)))
+        .append(&excerpt(&error, MAX_SOURCE_CHARS))
 }
 
 /// Collects the distinct fact paths in `node` that have no computed indices. Only complete paths
 /// are included, not their prefixes.
-fn paths<'n>(node: &'n Node, found: &mut Vec<(String, &'n Node)>) {
-    if node.fixed_path().is_some() {
+fn collect_static_paths<'n>(node: &'n Node, paths: &mut Vec<(String, &'n Node)>) {
+    if node.static_path_root().is_some() {
         let path = node.path();
-        if !found.iter().any(|(other, _)| *other == path) {
-            found.push((path, node));
+        if !paths.iter().any(|(other, _)| *other == path) {
+            paths.push((path, node));
         }
         return;
     }
     for child in node.children() {
-        paths(child, found);
+        collect_static_paths(child, paths);
     }
 }
 
@@ -75,7 +75,7 @@ fn describe(value: &Value<'_>) -> String {
         Value::Uint(value) => value.to_string(),
         Value::Double(value) => format!("{}", (value * 1e6).round() / 1e6),
         Value::Time(ms) => rfc3339(*ms),
-        Value::Duration(ms) => duration_text(*ms),
+        Value::Duration(ms) => format_duration(*ms),
         Value::Text(text) => format!("a text of {} bytes", text.as_str().len()),
         Value::List(list) => format!("a list of {}", list.len()),
         Value::Map(Map::Headers(headers)) => format!("{} headers", headers.len()),

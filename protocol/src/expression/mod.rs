@@ -32,11 +32,11 @@ mod value;
 
 use crate::failure::FailureMessage;
 use crate::limits::{
-    ASSERTION_BYTES, ASSERTION_DEPTH, ASSERTION_LOOPS, ASSERTION_NESTING, ASSERTION_NODES,
+    MAX_ASSERTION_BYTES, MAX_ASSERTION_DEPTH, MAX_ASSERTION_LOOPS, MAX_ASSERTION_NESTING, MAX_ASSERTION_NODES,
     ASSERTION_STACK_BYTES,
 };
 use crate::monitor::Kind;
-use crate::pattern::{Pattern, PatternRule};
+use crate::pattern::{Pattern, PatternError};
 use error::Error;
 use fact::Fact;
 pub use fact::{Facts, Values};
@@ -45,17 +45,17 @@ use value::Value;
 
 /// An error compiling an expression. The message is worded to follow a field name.
 #[derive(Debug, Clone, PartialEq, Eq, thiserror::Error)]
-pub enum Rule {
-    #[error("must be 1 to {ASSERTION_BYTES} bytes")]
+pub enum CompileError {
+    #[error("must be 1 to {MAX_ASSERTION_BYTES} bytes")]
     Length,
     #[error("must be an expression in CEL{0}")]
     Syntax(String),
-    #[error("must have at most {ASSERTION_NODES} names, values, operators and calls")]
+    #[error("must have at most {MAX_ASSERTION_NODES} names, values, operators and calls")]
     Nodes,
-    #[error("must not nest, or chain operators, deeper than {ASSERTION_DEPTH}")]
+    #[error("must not nest, or chain operators, deeper than {MAX_ASSERTION_DEPTH}")]
     Depth,
     #[error(
-        "must not have more than {ASSERTION_LOOPS} of all, exists, filter and map within one another"
+        "must not have more than {MAX_ASSERTION_LOOPS} of all, exists, filter and map within one another"
     )]
     Loops,
     #[error("must only use known names and functions: `{0}` is none")]
@@ -73,7 +73,7 @@ pub enum Rule {
     #[error("must give `matches` and `extract` their pattern as a literal")]
     PatternLiteral,
     #[error("must have a good pattern in `matches`, which {0}")]
-    Pattern(#[from] PatternRule),
+    Pattern(#[from] PatternError),
     #[error("must give `duration` a text such as \"90s\" or \"1h30m\"")]
     Duration,
     #[error("must be true or false as a whole, such as response.status == 200")]
@@ -85,7 +85,7 @@ pub enum Rule {
 }
 
 /// Variables added after the first release, excluding those specific to newer monitor kinds.
-const NEWER: [&str; 3] = ["certificate.lifetime_days", "dns.text_parts", "dns.texts"];
+const NEWER_VARIABLES: [&str; 3] = ["certificate.lifetime_days", "dns.text_parts", "dns.texts"];
 
 /// Returns the names of all variables available to expressions.
 pub fn names() -> impl Iterator<Item = &'static str> {
@@ -94,7 +94,7 @@ pub fn names() -> impl Iterator<Item = &'static str> {
 
 /// The parts of a response that a probe must retain to evaluate an expression.
 #[derive(Debug, Clone, Copy, Default, PartialEq, Eq)]
-pub struct Uses {
+pub struct ResponseUsage {
     /// Whether the complete body is needed.
     pub body: bool,
     pub headers: bool,
@@ -109,72 +109,81 @@ pub struct Expression {
 
 impl Expression {
     /// Compiles `source` for monitors of `kind`.
-    pub fn parse(source: &str, kind: Kind) -> Result<Self, Rule> {
+    pub fn parse(source: &str, kind: Kind) -> Result<Self, CompileError> {
         let expression = Self::parse_value(source, kind)?;
-        if expression.root.may_be_bool() { Ok(expression) } else { Err(Rule::NotATest) }
+        if expression.root.may_be_bool() { Ok(expression) } else { Err(CompileError::NotATest) }
     }
 
     /// Like [`Expression::parse`], but does not require the result to be a boolean.
-    pub fn parse_value(source: &str, kind: Kind) -> Result<Self, Rule> {
-        if !(1..=ASSERTION_BYTES).contains(&source.len()) {
-            return Err(Rule::Length);
+    pub fn parse_value(source: &str, kind: Kind) -> Result<Self, CompileError> {
+        if !(1..=MAX_ASSERTION_BYTES).contains(&source.len()) {
+            return Err(CompileError::Length);
         }
 
         let root = stacker::grow(ASSERTION_STACK_BYTES, || {
             let env = cel::Env::default().with_optional_support(false);
-            let tree = env.parser().max_recursion_depth(ASSERTION_NESTING).parse(source);
-            lower::Lowering::default().node(&tree.map_err(syntax)?)
+            let tree = env.parser().max_recursion_depth(MAX_ASSERTION_NESTING).parse(source);
+            lower::Lowering::default().lower_expr(&tree.map_err(syntax_error)?)
         })?;
 
         let expression = Self { source: source.trim().to_owned(), root };
-        match expression.facts().into_iter().find(|fact| !fact.is_of(kind)) {
-            Some(fact) => Err(Rule::Kind(fact.name(), kind.as_str())),
+        match expression.facts().into_iter().find(|fact| !fact.is_available_for(kind)) {
+            Some(fact) => Err(CompileError::Kind(fact.name(), kind.as_str())),
             None => Ok(expression),
         }
     }
 
     /// Returns the parts of the response that the probe must retain.
-    pub fn uses(&self) -> Uses {
+    pub fn response_usage(&self) -> ResponseUsage {
         let facts = self.facts();
-        let any = |wanted: &[Fact]| facts.iter().any(|fact| wanted.contains(fact));
-        Uses { body: any(&[Fact::Body, Fact::Json]), headers: any(&[Fact::Headers]) }
+        let uses_any = |candidates: &[Fact]| facts.iter().any(|fact| candidates.contains(fact));
+        ResponseUsage { body: uses_any(&[Fact::Body, Fact::Json]), headers: uses_any(&[Fact::Headers]) }
     }
+
+#[deprecated(note = "renamed to `response_usage`")]
+pub fn uses(&self) -> ResponseUsage { self.response_usage() }
 
     /// Returns `true` if the expression asserts that something is absent from the body, which a
     /// truncated body cannot prove.
-    pub fn denies_body(&self) -> bool {
-        let mut open = vec![(&self.root, false)];
-        while let Some((node, is_denied)) = open.pop() {
-            let turns = match node {
-                Node::Fact(Fact::Body) if is_denied => return true,
+    pub fn has_negated_body_test(&self) -> bool {
+        let mut stack = vec![(&self.root, false)];
+        while let Some((node, is_negated)) = stack.pop() {
+            let negates = match node {
+                Node::Fact(Fact::Body) if is_negated => return true,
                 Node::Not(_) => true,
-                Node::Binary(operator @ (Operator::Equal | Operator::NotEqual), sides) => {
-                    let denies = *operator == Operator::NotEqual;
-                    sides.iter().any(|side| matches!(side, Node::Bool(it) if *it == denies))
+                Node::Binary(operator @ (Operator::Equal | Operator::NotEqual), operands) => {
+                    let is_not_equal = *operator == Operator::NotEqual;
+                    operands.iter().any(|operand| matches!(operand, Node::Bool(literal) if *literal == is_not_equal))
                 }
                 _ => false,
             };
-            open.extend(node.children().into_iter().map(|child| (child, is_denied != turns)));
+            stack.extend(node.children().into_iter().map(|child| (child, is_negated != negates)));
         }
         false
     }
 
+#[deprecated(note = "renamed to `has_negated_body_test`")]
+pub fn denies_body(&self) -> bool { self.has_negated_body_test() }
+
     /// Evaluates the assertion. If it does not hold, returns an error message that includes the
     /// values it read.
-    pub fn judge(&self, facts: &Facts<'_>) -> Result<(), String> {
+    pub fn check(&self, facts: &Facts<'_>) -> Result<(), String> {
         self.verify(facts).map_err(|message| message.text)
     }
 
-    /// Like [`Self::judge`], but the error records which parts of its text need redacting.
+#[deprecated(note = "renamed to `check`")]
+pub fn judge(&self, facts: &Facts<'_>) -> Result<(), String> { self.check(facts) }
+
+    /// Like [`Self::check`], but the error records which parts of its text need redacting.
     pub fn verify(&self, facts: &Facts<'_>) -> Result<(), FailureMessage> {
         match evaluate::evaluate(&self.root, facts) {
             Ok(Value::Bool(true)) => Ok(()),
-            Ok(Value::Bool(false)) => Err(message::is_false(&self.source, &self.root, facts)),
+            Ok(Value::Bool(false)) => Err(message::assertion_failed(&self.source, &self.root, facts)),
             Ok(other) => {
-                let error = Error::NotBool { path: "it".to_owned(), sort: other.sort() };
-                Err(message::has_no_value(&self.source, &error))
+                let error = Error::NotBool { path: "it".to_owned(), type_name: other.type_name() };
+                Err(message::evaluation_failed(&self.source, &error))
             }
-            Err(error) => Err(message::has_no_value(&self.source, &error)),
+            Err(error) => Err(message::evaluation_failed(&self.source, &error)),
         }
     }
 
@@ -190,9 +199,9 @@ impl Expression {
             Ok(Value::Bool(value)) => Ok(value.into()),
             Ok(Value::Time(ms)) => Ok(crate::date::rfc3339(ms).into()),
             Ok(other) => {
-                Err(format!("`{}` is {}, not a text or a number", self.source, other.sort()))
+                Err(format!("`{}` is {}, not a text or a number", self.source, other.type_name()))
             }
-            Err(error) => Err(message::has_no_value(&self.source, &error).text),
+            Err(error) => Err(message::evaluation_failed(&self.source, &error).text),
         }
     }
 
@@ -210,7 +219,7 @@ impl Expression {
     /// Returns the keys that the expression looks up in `values`.
     pub(crate) fn value_names(&self) -> impl Iterator<Item = &str> {
         self.nodes().filter_map(|node| match node {
-            Node::Field(of, name) if matches!(**of, Node::Fact(Fact::Values)) => {
+            Node::Field(object, name) if matches!(**object, Node::Fact(Fact::Values)) => {
                 Some(name.as_str())
             }
             Node::Index(pair) => match &**pair {
@@ -222,44 +231,47 @@ impl Expression {
     }
 
     /// Returns `true` if the expression requires an agent with the `apis:1` capability.
-    pub(crate) fn needs_apis(&self) -> bool {
+    pub(crate) fn requires_apis_capability(&self) -> bool {
         self.nodes().any(|node| match node {
             Node::Fact(Fact::Now | Fact::Values) | Node::Extract(..) => true,
-            Node::Call(function, _) => function.needs_apis(),
+            Node::Call(function, _) => function.requires_apis_capability(),
             _ => false,
         })
     }
 
     /// Returns the variables in the expression that agents from the first release do not support.
-    pub(crate) fn newer(&self) -> impl Iterator<Item = &'static str> + use<> {
-        self.facts().into_iter().map(Fact::name).filter(|name| NEWER.contains(name))
+    pub(crate) fn newer_variables(&self) -> impl Iterator<Item = &'static str> + use<> {
+        self.facts().into_iter().map(Fact::name).filter(|name| NEWER_VARIABLES.contains(name))
     }
 
     /// Returns an error for the first comparison between mismatched types, whose result would be
     /// the same for every check.
-    pub fn pointless(&self) -> Option<Rule> {
+    pub fn find_type_mismatch(&self) -> Option<CompileError> {
         self.nodes().find_map(|node| match node {
-            Node::Binary(operator, sides) if operator.compares() => {
-                let [one, other] = &**sides;
-                let ((Node::Fact(fact), value) | (value, Node::Fact(fact))) = (one, other) else {
+            Node::Binary(operator, operands) if operator.is_comparison() => {
+                let [left, right] = &**operands;
+                let ((Node::Fact(fact), value) | (value, Node::Fact(fact))) = (left, right) else {
                     return None;
                 };
-                let (is, with) = (fact.value_sort()?, value.literal_sort()?);
-                (is != with).then(|| Rule::Sorts(fact.name(), is, with))
+                let (fact_type, literal_type) = (fact.scalar_type_name()?, value.literal_type_name()?);
+                (fact_type != literal_type).then(|| CompileError::Sorts(fact.name(), fact_type, literal_type))
             }
             _ => None,
         })
     }
 
+#[deprecated(note = "renamed to `find_type_mismatch`")]
+pub fn pointless(&self) -> Option<CompileError> { self.find_type_mismatch() }
+
     /// Returns the patterns of all `matches` and `extract` calls.
     pub(crate) fn patterns(&self) -> Vec<&Pattern> {
-        let mut found = Vec::new();
+        let mut patterns = Vec::new();
         for node in self.nodes() {
             if let Node::Matches(_, pattern) | Node::Extract(_, pattern) = node {
-                found.push(&**pattern);
+                patterns.push(&**pattern);
             }
         }
-        found
+        patterns
     }
 
     /// Returns the facts referenced by the expression, including duplicates.
@@ -272,27 +284,31 @@ impl Expression {
     }
 
     fn nodes(&self) -> impl Iterator<Item = &Node> {
-        let mut open = vec![&self.root];
+        let mut stack = vec![&self.root];
         std::iter::from_fn(move || {
-            let node = open.pop()?;
-            open.extend(node.children());
+            let node = stack.pop()?;
+            stack.extend(node.children());
             Some(node)
         })
     }
 }
 
 /// Converts the parser's first error into a single-line syntax error.
-fn syntax(errors: cel::ParseErrors) -> Rule {
-    let Some(first) = errors.errors.first() else { return Rule::Syntax(String::new()) };
+fn syntax_error(errors: cel::ParseErrors) -> CompileError {
+    let Some(first) = errors.errors.first() else { return CompileError::Syntax(String::new()) };
     let (line, column) = first.pos;
-    Rule::Syntax(format!(" (line {line}, column {column}: {})", complaint(&first.msg)))
+    CompileError::Syntax(format!(" (line {line}, column {column}: {})", strip_quoted_source(&first.msg)))
 }
 
 /// Truncates a parser error message before any quoted source text, which may contain a secret.
-fn complaint(sentence: &str) -> &str {
-    let end = match sentence.contains("missing '") {
-        true => sentence.find("' at ").map(|quote| quote + 1),
-        false => sentence.find(['\'', '"', '`']),
+fn strip_quoted_source(message: &str) -> &str {
+    let end = match message.contains("missing '") {
+        true => message.find("' at ").map(|quote| quote + 1),
+        false => message.find(['\'', '"', '`']),
     };
-    sentence[..end.unwrap_or(sentence.len())].trim_end_matches([' ', ':'])
+    message[..end.unwrap_or(message.len())].trim_end_matches([' ', ':'])
 }
+
+// Aliases that keep code written for earlier releases compiling.
+#[doc(hidden)]
+pub use self::{CompileError as Rule, ResponseUsage as Uses};

@@ -30,12 +30,12 @@ pub(super) enum Node {
     Call(Function, Vec<Self>),
     Matches(Box<Self>, Box<Pattern>),
     Extract(Box<Self>, Box<Pattern>),
-    Loop(Loop, Box<LoopNode>),
+    Loop(LoopKind, Box<LoopNode>),
 }
 
 impl Node {
     /// Returns a literal's type name, as given by [`super::value::Value::type_name`].
-    pub(super) fn literal_sort(&self) -> Option<&'static str> {
+    pub(super) fn literal_type_name(&self) -> Option<&'static str> {
         match self {
             Self::Bool(_) => Some("true or false"),
             Self::Int(_) | Self::Uint(_) | Self::Double(_) => Some("a number"),
@@ -49,13 +49,13 @@ impl Node {
 pub(super) struct LoopNode {
     pub(super) range: Node,
     /// The predicate applied to each element. `None` for the two-argument form of `map`.
-    pub(super) test: Option<Node>,
+    pub(super) predicate: Option<Node>,
     /// The expression that `map` applies to each element.
-    pub(super) becomes: Option<Node>,
+    pub(super) transform: Option<Node>,
 }
 
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
-pub(super) enum Loop {
+pub(super) enum LoopKind {
     All,
     Exists,
     ExistsOne,
@@ -99,12 +99,12 @@ impl Operator {
 
     /// Returns `true` for equality and ordering operators, whose operands should have the same
     /// type.
-    pub(super) fn compares(self) -> bool {
-        self.is_test() && self != Self::In
+    pub(super) fn is_comparison(self) -> bool {
+        self.returns_bool() && self != Self::In
     }
 
     /// Returns `true` if the operator produces a boolean.
-    pub(super) fn is_test(self) -> bool {
+    pub(super) fn returns_bool(self) -> bool {
         !matches!(self, Self::Add | Self::Subtract | Self::Multiply | Self::Divide | Self::Modulo)
     }
 }
@@ -122,7 +122,7 @@ pub(super) enum Function {
     Int,
     Uint,
     Double,
-    Text,
+    ToString,
     Split,
     Substring,
     IndexOf,
@@ -145,7 +145,7 @@ pub(super) const FUNCTIONS: [(Function, &str, bool, usize); 19] = [
     (Function::Int, "int", false, 1),
     (Function::Uint, "uint", false, 1),
     (Function::Double, "double", false, 1),
-    (Function::Text, "string", false, 1),
+    (Function::ToString, "string", false, 1),
     (Function::Split, "split", true, 2),
     (Function::Substring, "substring", true, 2),
     (Function::Substring, "substring", true, 3),
@@ -157,7 +157,7 @@ pub(super) const FUNCTIONS: [(Function, &str, bool, usize); 19] = [
 
 impl Function {
     /// Returns `true` if the function requires an agent with the `apis:1` capability.
-    pub(super) fn needs_apis(self) -> bool {
+    pub(super) fn requires_apis_capability(self) -> bool {
         use Function::{Duration, IndexOf, Replace, Split, Substring, Timestamp};
         matches!(self, Split | Substring | IndexOf | Replace | Timestamp | Duration)
     }
@@ -174,7 +174,7 @@ impl Node {
         match self {
             Self::Fact(fact) => fact.name().to_owned(),
             Self::Variable(_, name) => name.clone(),
-            Self::Field(of, field) => format!("{}.{field}", of.path()),
+            Self::Field(object, field) => format!("{}.{field}", object.path()),
             Self::Index(pair) => match &pair[1] {
                 Self::Text(key) => format!("{}[{key:?}]", pair[0].path()),
                 Self::Int(index) => format!("{}[{index}]", pair[0].path()),
@@ -186,12 +186,12 @@ impl Node {
     }
 
     /// Returns the fact at the root of this path, or `None` if the path contains a computed index.
-    pub(super) fn fixed_path(&self) -> Option<Fact> {
+    pub(super) fn static_path_root(&self) -> Option<Fact> {
         match self {
             Self::Fact(fact) => Some(*fact),
-            Self::Field(of, _) => of.fixed_path(),
+            Self::Field(object, _) => object.static_path_root(),
             Self::Index(pair) => match pair[1] {
-                Self::Text(_) | Self::Int(_) => pair[0].fixed_path(),
+                Self::Text(_) | Self::Int(_) => pair[0].static_path_root(),
                 _ => None,
             },
             _ => None,
@@ -213,10 +213,10 @@ impl Node {
             Self::Call(function, _) => {
                 matches!(function, Function::Contains | Function::StartsWith | Function::EndsWith)
             }
-            Self::Fact(fact) => !matches!(fact.sort(), super::fact::Sort::Other),
-            Self::Binary(operator, _) => operator.is_test(),
+            Self::Fact(fact) => !matches!(fact.static_type(), super::fact::StaticType::NonBool),
+            Self::Binary(operator, _) => operator.returns_bool(),
             Self::If(parts) => parts[1].may_be_bool() && parts[2].may_be_bool(),
-            Self::Loop(kind, _) => !matches!(kind, Loop::Map | Loop::Filter),
+            Self::Loop(kind, _) => !matches!(kind, LoopKind::Map | LoopKind::Filter),
             _ => true,
         }
     }
@@ -236,9 +236,9 @@ impl Node {
                 pair.iter().collect()
             }
             Self::If(parts) => parts.iter().collect(),
-            Self::Loop(_, parts) => {
-                let LoopNode { range, test, becomes } = &**parts;
-                [Some(range), test.as_ref(), becomes.as_ref()].into_iter().flatten().collect()
+            Self::Loop(_, loop_node) => {
+                let LoopNode { range, predicate, transform } = &**loop_node;
+                [Some(range), predicate.as_ref(), transform.as_ref()].into_iter().flatten().collect()
             }
             _ => Vec::new(),
         }

@@ -8,16 +8,16 @@ use super::value::{List, Map, Value};
 use std::cmp::Ordering;
 
 /// Number of bytes of string data that cost one step to process.
-pub(super) const BYTES_A_STEP: usize = 32;
+pub(super) const BYTES_PER_STEP: usize = 32;
 
 /// The cost of copying data, relative to comparing it.
-const COPY: usize = 4;
+const COPY_COST_FACTOR: usize = 4;
 
-pub(super) fn mismatch(operator: &'static str, left: &Value<'_>, right: &Value<'_>) -> Error {
-    Error::Operands { operator, left: left.sort(), right: right.sort() }
+pub(super) fn type_mismatch(operator: &'static str, left: &Value<'_>, right: &Value<'_>) -> Error {
+    Error::InvalidOperands { operator, left: left.type_name(), right: right.type_name() }
 }
 
-pub(super) fn binary<'a>(
+pub(super) fn apply_binary<'a>(
     operator: Operator,
     left: Value<'a>,
     right: Value<'a>,
@@ -26,25 +26,25 @@ pub(super) fn binary<'a>(
     Ok(match operator {
         Operator::Equal => Value::Bool(equal(&left, &right, facts)?),
         Operator::NotEqual => Value::Bool(!equal(&left, &right, facts)?),
-        Operator::In => Value::Bool(within(&left, &right, facts)?),
+        Operator::In => Value::Bool(is_member(&left, &right, facts)?),
         Operator::Add => add(left, right, facts)?,
         Operator::Subtract | Operator::Multiply | Operator::Divide | Operator::Modulo => {
-            compute(operator, &left, &right)?
+            apply_arithmetic(operator, &left, &right)?
         }
         _ => Value::Bool(compare(operator, &left, &right, facts)?),
     })
 }
 
 pub(super) fn negate(value: Value<'_>) -> Result<Value<'_>, Error> {
-    match (&value, whole(&value)) {
+    match (&value, as_integer(&value)) {
         (Value::Double(value), _) => Ok(Value::Double(-value)),
-        (_, Some(number)) => integer(-number, "-"),
-        _ => Err(Error::Operand { name: "-", sort: value.sort() }),
+        (_, Some(number)) => narrow_integer(-number, "-"),
+        _ => Err(Error::InvalidOperand { name: "-", type_name: value.type_name() }),
     }
 }
 
 /// Returns the value as an integer. Floats return `None`, even whole ones such as `3.0`.
-pub(super) fn whole(value: &Value<'_>) -> Option<i128> {
+pub(super) fn as_integer(value: &Value<'_>) -> Option<i128> {
     match value {
         Value::Int(value) => Some(i128::from(*value)),
         Value::Uint(value) => Some(i128::from(*value)),
@@ -52,7 +52,7 @@ pub(super) fn whole(value: &Value<'_>) -> Option<i128> {
     }
 }
 
-fn integer<'a>(number: i128, operator: &'static str) -> Result<Value<'a>, Error> {
+fn narrow_integer<'a>(number: i128, operator: &'static str) -> Result<Value<'a>, Error> {
     match (i64::try_from(number), u64::try_from(number)) {
         (Ok(number), _) => Ok(Value::Int(number)),
         (_, Ok(number)) => Ok(Value::Uint(number)),
@@ -69,13 +69,13 @@ pub(super) fn as_double(value: &Value<'_>) -> Option<f64> {
     }
 }
 
-fn compute<'a>(
+fn apply_arithmetic<'a>(
     operator: Operator,
     left: &Value<'_>,
     right: &Value<'_>,
 ) -> Result<Value<'a>, Error> {
-    let sign = operator.as_str();
-    if let (Some(a), Some(b)) = (whole(left), whole(right)) {
+    let symbol = operator.as_str();
+    if let (Some(a), Some(b)) = (as_integer(left), as_integer(right)) {
         // Each operand fits in 65 bits, so only multiplication can overflow an `i128`.
         let result = match operator {
             Operator::Add => Some(a + b),
@@ -85,7 +85,7 @@ fn compute<'a>(
             Operator::Divide => Some(a / b),
             _ => Some(a % b),
         };
-        return integer(result.ok_or(Error::Overflow(sign))?, sign);
+        return narrow_integer(result.ok_or(Error::Overflow(symbol))?, symbol);
     }
 
     match (as_double(left), as_double(right), operator) {
@@ -93,7 +93,7 @@ fn compute<'a>(
         (Some(a), Some(b), Operator::Subtract) => Ok(Value::Double(a - b)),
         (Some(a), Some(b), Operator::Multiply) => Ok(Value::Double(a * b)),
         (Some(a), Some(b), Operator::Divide) => Ok(Value::Double(a / b)),
-        _ => times::compute(operator, left, right),
+        _ => times::apply_arithmetic(operator, left, right),
     }
 }
 
@@ -101,14 +101,14 @@ fn add<'a>(left: Value<'a>, right: Value<'a>, facts: &Facts<'_>) -> Result<Value
     match (&left, &right) {
         (Value::Text(a), Value::Text(b)) => {
             let (a, b) = (a.as_str(), b.as_str());
-            facts.charge(COPY * (a.len() + b.len()) / BYTES_A_STEP)?;
+            facts.charge(COPY_COST_FACTOR * (a.len() + b.len()) / BYTES_PER_STEP)?;
             Ok(Value::text([a, b].concat()))
         }
         (Value::List(a), Value::List(b)) => {
-            facts.charge(COPY * (a.len() + b.len()))?;
+            facts.charge(COPY_COST_FACTOR * (a.len() + b.len()))?;
             Ok(Value::list(elements(a).chain(elements(b)).collect()))
         }
-        _ => compute(Operator::Add, &left, &right),
+        _ => apply_arithmetic(Operator::Add, &left, &right),
     }
 }
 
@@ -126,7 +126,7 @@ pub(super) fn equal(left: &Value<'_>, right: &Value<'_>, facts: &Facts<'_>) -> R
         (Value::Time(a), Value::Time(b)) | (Value::Duration(a), Value::Duration(b)) => a == b,
         (Value::Text(a), Value::Text(b)) => {
             let (a, b) = (a.as_str(), b.as_str());
-            facts.charge(a.len().min(b.len()) / BYTES_A_STEP)?;
+            facts.charge(a.len().min(b.len()) / BYTES_PER_STEP)?;
             a == b
         }
         (Value::List(a), Value::List(b)) => {
@@ -141,7 +141,7 @@ pub(super) fn equal(left: &Value<'_>, right: &Value<'_>, facts: &Facts<'_>) -> R
             true
         }
         (Value::Map(a), Value::Map(b)) => equal_maps(a, b, facts)?,
-        _ => numbers(left, right) == Some(Ordering::Equal),
+        _ => compare_numbers(left, right) == Some(Ordering::Equal),
     })
 }
 
@@ -152,7 +152,7 @@ fn equal_maps(a: &Map<'_>, b: &Map<'_>, facts: &Facts<'_>) -> Result<bool, Error
     }
 
     for key in a.keys() {
-        let (Some(a), Some(b)) = (value_at(a, &key, facts)?, value_at(b, &key, facts)?) else {
+        let (Some(a), Some(b)) = (lookup(a, &key, facts)?, lookup(b, &key, facts)?) else {
             return Ok(false);
         };
         if !equal(&a, &b, facts)? {
@@ -162,28 +162,28 @@ fn equal_maps(a: &Map<'_>, b: &Map<'_>, facts: &Facts<'_>) -> Result<bool, Error
     Ok(true)
 }
 
-fn value_at<'a>(
+fn lookup<'a>(
     map: &Map<'a>,
     key: &Value<'_>,
     facts: &Facts<'_>,
 ) -> Result<Option<Value<'a>>, Error> {
     if let Value::Text(name) = key {
-        facts.charge(map.lookup_steps(name.as_str().len()))?;
+        facts.charge(map.lookup_cost(name.as_str().len()))?;
         return Ok(map.get(name.as_str()));
     }
 
-    facts.charge(map.lookup_steps(0))?;
-    let Map::Made(entries) = map else { return Ok(None) };
-    for (other, value) in entries.iter() {
-        if equal(other, key, facts)? {
+    facts.charge(map.lookup_cost(0))?;
+    let Map::Owned(entries) = map else { return Ok(None) };
+    for (entry_key, value) in entries.iter() {
+        if equal(entry_key, key, facts)? {
             return Ok(Some(value.clone()));
         }
     }
     Ok(None)
 }
 
-fn within(element: &Value<'_>, of: &Value<'_>, facts: &Facts<'_>) -> Result<bool, Error> {
-    match of {
+fn is_member(element: &Value<'_>, container: &Value<'_>, facts: &Facts<'_>) -> Result<bool, Error> {
+    match container {
         Value::List(list) => {
             for other in elements(list) {
                 if equal(element, &other, facts)? {
@@ -192,8 +192,8 @@ fn within(element: &Value<'_>, of: &Value<'_>, facts: &Facts<'_>) -> Result<bool
             }
             Ok(false)
         }
-        Value::Map(map) => Ok(value_at(map, element, facts)?.is_some()),
-        _ => Err(mismatch("in", element, of)),
+        Value::Map(map) => Ok(lookup(map, element, facts)?.is_some()),
+        _ => Err(type_mismatch("in", element, container)),
     }
 }
 
@@ -206,15 +206,15 @@ fn compare(
     let ordering = match (left, right) {
         (Value::Text(a), Value::Text(b)) => {
             let (a, b) = (a.as_str(), b.as_str());
-            facts.charge(a.len().min(b.len()) / BYTES_A_STEP)?;
+            facts.charge(a.len().min(b.len()) / BYTES_PER_STEP)?;
             Some(a.cmp(b))
         }
         (Value::Bool(a), Value::Bool(b)) => Some(a.cmp(b)),
         (Value::Time(a), Value::Time(b)) | (Value::Duration(a), Value::Duration(b)) => {
             Some(a.cmp(b))
         }
-        _ if as_double(left).is_some() && as_double(right).is_some() => numbers(left, right),
-        _ => return Err(mismatch(operator.as_str(), left, right)),
+        _ if as_double(left).is_some() && as_double(right).is_some() => compare_numbers(left, right),
+        _ => return Err(type_mismatch(operator.as_str(), left, right)),
     };
 
     // A comparison with NaN is always false.
@@ -226,11 +226,11 @@ fn compare(
     }))
 }
 
-fn numbers(left: &Value<'_>, right: &Value<'_>) -> Option<Ordering> {
-    match (whole(left), whole(right), left, right) {
+fn compare_numbers(left: &Value<'_>, right: &Value<'_>) -> Option<Ordering> {
+    match (as_integer(left), as_integer(right), left, right) {
         (Some(a), Some(b), ..) => Some(a.cmp(&b)),
-        (Some(a), None, _, Value::Double(b)) => whole_and_double(a, *b),
-        (None, Some(b), Value::Double(a), _) => whole_and_double(b, *a).map(Ordering::reverse),
+        (Some(a), None, _, Value::Double(b)) => compare_int_with_double(a, *b),
+        (None, Some(b), Value::Double(a), _) => compare_int_with_double(b, *a).map(Ordering::reverse),
         (None, None, Value::Double(a), Value::Double(b)) => a.partial_cmp(b),
         _ => None,
     }
@@ -238,7 +238,7 @@ fn numbers(left: &Value<'_>, right: &Value<'_>) -> Option<Ordering> {
 
 /// Compares an integer with a float exactly. Converting either to the other's type could lose
 /// precision.
-fn whole_and_double(a: i128, b: f64) -> Option<Ordering> {
+fn compare_int_with_double(a: i128, b: f64) -> Option<Ordering> {
     if b.is_nan() {
         return None;
     }

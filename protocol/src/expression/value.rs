@@ -5,7 +5,7 @@ use std::borrow::Cow;
 use std::rc::Rc;
 
 /// Number of bytes that cost one step to compare.
-const BYTES_COMPARED: usize = 32;
+const BYTES_PER_STEP: usize = 32;
 
 #[derive(Debug, Clone)]
 pub(super) enum Value<'a> {
@@ -26,15 +26,15 @@ pub(super) enum Value<'a> {
 
 #[derive(Debug, Clone)]
 pub(super) enum Text<'a> {
-    Lent(&'a str),
-    Made(Rc<str>),
+    Borrowed(&'a str),
+    Owned(Rc<str>),
 }
 
 #[derive(Debug, Clone)]
 pub(super) enum List<'a> {
     Json(&'a [serde_json::Value]),
-    Texts(&'a [String]),
-    Made(Rc<Vec<Value<'a>>>),
+    Strings(&'a [String]),
+    Owned(Rc<Vec<Value<'a>>>),
 }
 
 #[derive(Debug, Clone)]
@@ -43,20 +43,20 @@ pub(super) enum Map<'a> {
     /// HTTP headers with sorted, unique, lower-case names. Lookups are case-insensitive.
     Headers(&'a [(&'a str, Cow<'a, str>)]),
     /// A map built during evaluation. Keys are unique.
-    Made(Rc<Vec<(Value<'a>, Value<'a>)>>),
+    Owned(Rc<Vec<(Value<'a>, Value<'a>)>>),
 }
 
 impl<'a> Value<'a> {
     pub(super) fn text(text: impl Into<Rc<str>>) -> Self {
-        Self::Text(Text::Made(text.into()))
+        Self::Text(Text::Owned(text.into()))
     }
 
     pub(super) fn list(values: Vec<Self>) -> Self {
-        Self::List(List::Made(Rc::new(values)))
+        Self::List(List::Owned(Rc::new(values)))
     }
 
     /// Converts a JSON value. Integers become `Int` where they fit, so that `count + 1` works.
-    pub(super) fn of_json(json: &'a serde_json::Value) -> Self {
+    pub(super) fn from_json(json: &'a serde_json::Value) -> Self {
         match json {
             serde_json::Value::Null => Self::Null,
             serde_json::Value::Bool(value) => Self::Bool(*value),
@@ -65,14 +65,14 @@ impl<'a> Value<'a> {
                 (None, Some(uint)) => Self::Uint(uint),
                 (None, None) => Self::Double(number.as_f64().unwrap_or(f64::NAN)),
             },
-            serde_json::Value::String(text) => Self::Text(Text::Lent(text)),
+            serde_json::Value::String(text) => Self::Text(Text::Borrowed(text)),
             serde_json::Value::Array(values) => Self::List(List::Json(values)),
             serde_json::Value::Object(fields) => Self::Map(Map::Json(fields)),
         }
     }
 
     /// Describes the value's type for use in error messages.
-    pub(super) fn sort(&self) -> &'static str {
+    pub(super) fn type_name(&self) -> &'static str {
         match self {
             Self::Null => "null",
             Self::Bool(_) => "true or false",
@@ -89,8 +89,8 @@ impl<'a> Value<'a> {
 impl Text<'_> {
     pub(super) fn as_str(&self) -> &str {
         match self {
-            Self::Lent(text) => text,
-            Self::Made(text) => text,
+            Self::Borrowed(text) => text,
+            Self::Owned(text) => text,
         }
     }
 }
@@ -99,16 +99,16 @@ impl<'a> List<'a> {
     pub(super) fn len(&self) -> usize {
         match self {
             Self::Json(values) => values.len(),
-            Self::Texts(texts) => texts.len(),
-            Self::Made(values) => values.len(),
+            Self::Strings(texts) => texts.len(),
+            Self::Owned(values) => values.len(),
         }
     }
 
     pub(super) fn get(&self, index: usize) -> Option<Value<'a>> {
         match self {
-            Self::Json(values) => values.get(index).map(Value::of_json),
-            Self::Texts(texts) => texts.get(index).map(|text| Value::Text(Text::Lent(text))),
-            Self::Made(values) => values.get(index).cloned(),
+            Self::Json(values) => values.get(index).map(Value::from_json),
+            Self::Strings(texts) => texts.get(index).map(|text| Value::Text(Text::Borrowed(text))),
+            Self::Owned(values) => values.get(index).cloned(),
         }
     }
 }
@@ -116,15 +116,15 @@ impl<'a> List<'a> {
 impl<'a> Map<'a> {
     /// Returns the cost of a lookup in steps, assuming that each key comparison reads up to
     /// `key_len` bytes.
-    pub(super) fn lookup_steps(&self, bytes: usize) -> usize {
-        let comparison = |count: usize| count.saturating_mul(bytes) / BYTES_COMPARED;
+    pub(super) fn lookup_cost(&self, key_len: usize) -> usize {
+        let comparison_cost = |count: usize| count.saturating_mul(key_len) / BYTES_PER_STEP;
         match self {
             Self::Json(fields) => {
                 let comparisons = fields.len().checked_ilog2().unwrap_or(0) as usize;
-                1 + comparisons / 4 + comparison(1 + comparisons)
+                1 + comparisons / 4 + comparison_cost(1 + comparisons)
             }
-            Self::Headers(headers) => headers.len() + comparison(headers.len()),
-            Self::Made(entries) => entries.len() + comparison(entries.len()),
+            Self::Headers(headers) => headers.len() + comparison_cost(headers.len()),
+            Self::Owned(entries) => entries.len() + comparison_cost(entries.len()),
         }
     }
 
@@ -132,30 +132,30 @@ impl<'a> Map<'a> {
         match self {
             Self::Json(fields) => fields.len(),
             Self::Headers(headers) => headers.len(),
-            Self::Made(entries) => entries.len(),
+            Self::Owned(entries) => entries.len(),
         }
     }
 
     /// Returns the keys in a deterministic order.
     pub(super) fn keys(&self) -> Vec<Value<'a>> {
         match self {
-            Self::Json(fields) => fields.keys().map(|name| Value::Text(Text::Lent(name))).collect(),
+            Self::Json(fields) => fields.keys().map(|name| Value::Text(Text::Borrowed(name))).collect(),
             Self::Headers(headers) => {
-                headers.iter().map(|(name, _)| Value::Text(Text::Lent(name))).collect()
+                headers.iter().map(|(name, _)| Value::Text(Text::Borrowed(name))).collect()
             }
-            Self::Made(entries) => entries.iter().map(|(key, _)| key.clone()).collect(),
+            Self::Owned(entries) => entries.iter().map(|(key, _)| key.clone()).collect(),
         }
     }
 
     /// Looks up a string key.
     pub(super) fn get(&self, key: &str) -> Option<Value<'a>> {
         match self {
-            Self::Json(fields) => fields.get(key).map(Value::of_json),
+            Self::Json(fields) => fields.get(key).map(Value::from_json),
             Self::Headers(headers) => headers
                 .iter()
                 .find(|(name, _)| name.eq_ignore_ascii_case(key))
-                .map(|(_, value)| Value::Text(Text::Lent(value))),
-            Self::Made(entries) => entries.iter().find_map(|(other, value)| match other {
+                .map(|(_, value)| Value::Text(Text::Borrowed(value))),
+            Self::Owned(entries) => entries.iter().find_map(|(entry_key, value)| match entry_key {
                 Value::Text(text) if text.as_str() == key => Some(value.clone()),
                 _ => None,
             }),

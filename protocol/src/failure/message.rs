@@ -1,9 +1,9 @@
 //! Builds a failure's message together with its details, so that the two always agree.
 
 use super::{Context, FailureDetails, Observed};
-use crate::egress::AddressRule;
-use crate::limits::MESSAGE_BYTES;
-use crate::outcome::node::{node_name, node_suffix, shortened};
+use crate::egress::EgressViolation;
+use crate::limits::MAX_MESSAGE_BYTES;
+use crate::outcome::node::{node_name, node_suffix, truncate_with_ellipsis};
 use std::fmt::Display;
 use std::ops::Range;
 
@@ -134,7 +134,7 @@ impl FailureMessage {
     pub fn with_node(mut self, node: &str) -> Self {
         let node = node_name(node);
         let suffix = node_suffix(&node);
-        self.text = shortened(&self.text, MESSAGE_BYTES - suffix.len());
+        self.text = truncate_with_ellipsis(&self.text, MAX_MESSAGE_BYTES - suffix.len());
         self.metadata.details.node = (!node.is_empty()).then_some(node);
         self.truncated().append(&suffix)
     }
@@ -146,10 +146,10 @@ impl FailureMessage {
         self
     }
 
-    /// Limits the text to [`MESSAGE_BYTES`].
+    /// Limits the text to [`MAX_MESSAGE_BYTES`].
     #[must_use]
     pub fn truncated(mut self) -> Self {
-        self.text.truncate(self.text.floor_char_boundary(MESSAGE_BYTES));
+        self.text.truncate(self.text.floor_char_boundary(MAX_MESSAGE_BYTES));
         self.metadata.quotes.map_offsets(|offset| self.text.floor_char_boundary(offset));
         self
     }
@@ -175,13 +175,13 @@ impl From<Observed> for FailureMessage {
     }
 }
 
-impl From<&AddressRule> for FailureMessage {
-    fn from(rule: &AddressRule) -> Self {
+impl From<&EgressViolation> for FailureMessage {
+    fn from(rule: &EgressViolation) -> Self {
         let message = Self::from(rule.to_string());
         match rule {
-            AddressRule::NotPublic(address) => message.with_blocked_destination(address),
+            EgressViolation::NotPublic(address) => message.with_blocked_destination(address),
             // These can never be allowed, so there is no destination to suggest.
-            AddressRule::Metadata(_) | AddressRule::MetadataName(_) => message,
+            EgressViolation::Metadata(_) | EgressViolation::MetadataName(_) => message,
         }
     }
 }

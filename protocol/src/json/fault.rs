@@ -3,133 +3,133 @@
 //! Unlike Serde's messages, these never quote the value. It may be a secret entered in the wrong
 //! field, and errors end up in logs, tickets and screenshots.
 
-use super::node::Step;
+use super::node::PathSegment;
 use super::unknown;
 use crate::problem::FieldProblem;
 use serde::de::{self, Expected, Unexpected};
 use std::fmt::{self, Display};
 
 /// Maps the prefixes of other crates' error messages to user-facing replacements.
-const OTHERS: [(&str, &str); 2] =
+const EXTERNAL_ERROR_MESSAGES: [(&str, &str); 2] =
     [("UUID parsing failed", "must be a UUID"), ("invalid IP address", "must be an IP address")];
 
 /// An error in the value at `path` or, if `field` is set, in one of that value's fields.
 #[derive(Debug, Clone, PartialEq)]
-pub(super) struct Fault {
+pub(super) struct DeserializeError {
     /// The path to the value, innermost segment first.
-    path: Vec<Step>,
-    pub(super) field: Option<(FieldFault, String)>,
-    rule: String,
+    path: Vec<PathSegment>,
+    pub(super) field: Option<(FieldErrorKind, String)>,
+    message: String,
 }
 
 /// The ways in which an object's set of fields can be wrong.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
-pub(super) enum FieldFault {
+pub(super) enum FieldErrorKind {
     Unknown,
     Missing,
-    Repeated,
+    Duplicate,
 }
 
-impl Fault {
-    pub(super) fn new(rule: impl Into<String>) -> Self {
-        Self { path: Vec::new(), field: None, rule: rule.into() }
+impl DeserializeError {
+    pub(super) fn new(message: impl Into<String>) -> Self {
+        Self { path: Vec::new(), field: None, message: message.into() }
     }
 
-    fn of_field(fault: FieldFault, name: &str, rule: impl Into<String>) -> Self {
-        Self { field: Some((fault, name.to_owned())), ..Self::new(rule) }
+    fn for_field(kind: FieldErrorKind, name: &str, message: impl Into<String>) -> Self {
+        Self { field: Some((kind, name.to_owned())), ..Self::new(message) }
     }
 
     /// Prepends a path segment as the error propagates to the parent value.
-    pub(super) fn within(mut self, step: Step) -> Self {
-        self.path.push(step);
+    pub(super) fn prepend_segment(mut self, segment: PathSegment) -> Self {
+        self.path.push(segment);
         self
     }
 
     /// Returns the path to the value, starting at the document root.
-    pub(super) fn path(&self) -> Vec<Step> {
+    pub(super) fn path(&self) -> Vec<PathSegment> {
         self.path.iter().rev().cloned().collect()
     }
 
     /// Converts the error into a field path and a user-facing message.
-    pub(super) fn problem(&self) -> FieldProblem {
-        let last = self.field.iter().map(|(_, name)| Step::Field(name.clone()));
-        let mut place = String::new();
-        for step in self.path().into_iter().chain(last) {
-            match step {
+    pub(super) fn to_problem(&self) -> FieldProblem {
+        let last = self.field.iter().map(|(_, name)| PathSegment::Field(name.clone()));
+        let mut field_path = String::new();
+        for segment in self.path().into_iter().chain(last) {
+            match segment {
                 // Quote an empty name, because an empty path refers to the whole document.
-                Step::Field(name) if name.is_empty() => place.push_str("\"\""),
-                Step::Field(name) if place.is_empty() => place.push_str(&name),
-                Step::Field(name) => place.extend([".", &name]),
-                Step::Item(index) => place.push_str(&format!("[{index}]")),
+                PathSegment::Field(name) if name.is_empty() => field_path.push_str("\"\""),
+                PathSegment::Field(name) if field_path.is_empty() => field_path.push_str(&name),
+                PathSegment::Field(name) => field_path.extend([".", &name]),
+                PathSegment::Index(index) => field_path.push_str(&format!("[{index}]")),
             }
         }
-        FieldProblem::new(place, &self.rule)
+        FieldProblem::new(field_path, &self.message)
     }
 }
 
-impl std::error::Error for Fault {}
+impl std::error::Error for DeserializeError {}
 
-impl Display for Fault {
+impl Display for DeserializeError {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        self.problem().fmt(f)
+        self.to_problem().fmt(f)
     }
 }
 
-impl de::Error for Fault {
+impl de::Error for DeserializeError {
     fn custom<T: Display>(message: T) -> Self {
         let message = message.to_string();
         if message.starts_with("must ") {
             return Self::new(message);
         }
-        let known = OTHERS.iter().find(|(start, _)| message.starts_with(start));
-        Self::new(known.map_or("must be valid", |(_, rule)| rule))
+        let known = EXTERNAL_ERROR_MESSAGES.iter().find(|(prefix, _)| message.starts_with(prefix));
+        Self::new(known.map_or("must be valid", |(_, replacement)| replacement))
     }
 
-    fn invalid_type(found: Unexpected, wanted: &dyn Expected) -> Self {
+    fn invalid_type(found: Unexpected, expected: &dyn Expected) -> Self {
         // Omit the allowed range, which is not helpful when the value is not even a number.
-        let wanted = wanted.to_string();
-        let wanted = in_json(&wanted);
-        let wanted = if wanted.starts_with("a whole number") { "a whole number" } else { wanted };
-        Self::new(format!("must be {wanted}, not {}", sort(found)))
+        let expected = expected.to_string();
+        let expected = describe_expected(&expected);
+        let expected = if expected.starts_with("a whole number") { "a whole number" } else { expected };
+        Self::new(format!("must be {expected}, not {}", describe_unexpected(found)))
     }
 
-    fn invalid_value(_: Unexpected, wanted: &dyn Expected) -> Self {
-        Self::new(format!("must be {}", in_json(&wanted.to_string())))
+    fn invalid_value(_: Unexpected, expected: &dyn Expected) -> Self {
+        Self::new(format!("must be {}", describe_expected(&expected.to_string())))
     }
 
-    fn invalid_length(_: usize, wanted: &dyn Expected) -> Self {
-        Self::new(format!("must be {}", in_json(&wanted.to_string())))
+    fn invalid_length(_: usize, expected: &dyn Expected) -> Self {
+        Self::new(format!("must be {}", describe_expected(&expected.to_string())))
     }
 
     fn unknown_variant(_: &str, known: &'static [&'static str]) -> Self {
-        Self::new(format!("must be {}", one_of(known)))
+        Self::new(format!("must be {}", format_alternatives(known)))
     }
 
     fn unknown_field(name: &str, known: &'static [&'static str]) -> Self {
-        Self::of_field(FieldFault::Unknown, name, unknown::rule(name, known))
+        Self::for_field(FieldErrorKind::Unknown, name, unknown::unknown_field_message(name, known))
     }
 
     fn missing_field(name: &'static str) -> Self {
-        Self::of_field(FieldFault::Missing, name, "must be given")
+        Self::for_field(FieldErrorKind::Missing, name, "must be given")
     }
 
     fn duplicate_field(name: &'static str) -> Self {
-        Self::of_field(FieldFault::Repeated, name, "must be given once")
+        Self::for_field(FieldErrorKind::Duplicate, name, "must be given once")
     }
 }
 
 /// Formats a list of alternatives as "`a`", "`a` or `b`" or "one of `a`, `b`, `c`".
-pub(super) fn one_of(words: &[&str]) -> String {
-    match words {
+pub(super) fn format_alternatives(names: &[&str]) -> String {
+    match names {
         [] => "absent".to_owned(),
-        [one] => format!("`{one}`"),
-        [one, other] => format!("`{one}` or `{other}`"),
-        words => format!("one of `{}`", words.join("`, `")),
+        [name] => format!("`{name}`"),
+        [first, second] => format!("`{first}` or `{second}`"),
+        names => format!("one of `{}`", names.join("`, `")),
     }
 }
 
 /// Describes the type of an unexpected value in JSON terms.
-pub(super) fn sort(found: Unexpected) -> &'static str {
+pub(super) fn describe_unexpected(found: Unexpected) -> &'static str {
     match found {
         Unexpected::Bool(_) => "true or false",
         Unexpected::Unsigned(_) | Unexpected::Signed(_) => "a whole number",
@@ -143,8 +143,8 @@ pub(super) fn sort(found: Unexpected) -> &'static str {
 }
 
 /// Translates Serde's description of an expected type into JSON terms.
-fn in_json(wanted: &str) -> &str {
-    match wanted {
+fn describe_expected(expected: &str) -> &str {
+    match expected {
         "a sequence" => "a list",
         "a map" => "an object",
         "a boolean" => "true or false",
@@ -153,8 +153,8 @@ fn in_json(wanted: &str) -> &str {
         "u32" => "a whole number of 0 to 4294967295",
         "u64" | "usize" => "a whole number, 0 or more",
         "i32" | "i64" => "a whole number",
-        _ if wanted.starts_with("struct ") => "an object",
-        _ => wanted,
+        _ if expected.starts_with("struct ") => "an object",
+        _ => expected,
     }
 }
 
@@ -166,17 +166,17 @@ mod tests {
     const SECRET: &str = "hunter2-16C7e42F292c6912E7710c83";
 
     #[test]
-    fn a_value_is_never_repeated() {
-        for fault in [
-            Fault::invalid_type(Unexpected::Str(SECRET), &"u8"),
-            Fault::invalid_value(Unexpected::Str(SECRET), &"a list"),
-            Fault::unknown_variant(SECRET, &["a", "b"]),
-            Fault::unknown_field(SECRET, &["a", "b"]),
-            Fault::custom(format!("`{SECRET}` must be a network")),
-            Fault::custom(format!("UUID parsing failed: found `{SECRET}` at 1")),
-            Fault::new("must be a list").within(Step::Field(SECRET.to_owned())),
+    fn error_messages_never_include_input_value() {
+        for error in [
+            DeserializeError::invalid_type(Unexpected::Str(SECRET), &"u8"),
+            DeserializeError::invalid_value(Unexpected::Str(SECRET), &"a list"),
+            DeserializeError::unknown_variant(SECRET, &["a", "b"]),
+            DeserializeError::unknown_field(SECRET, &["a", "b"]),
+            DeserializeError::custom(format!("`{SECRET}` must be a network")),
+            DeserializeError::custom(format!("UUID parsing failed: found `{SECRET}` at 1")),
+            DeserializeError::new("must be a list").prepend_segment(PathSegment::Field(SECRET.to_owned())),
         ] {
-            let problem = fault.to_string();
+            let problem = error.to_string();
             assert!(!problem.contains("hunter2"), "{problem}");
         }
     }

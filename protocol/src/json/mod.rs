@@ -11,29 +11,29 @@ mod reader;
 mod trimmed;
 mod unknown;
 
-pub(crate) use unknown::nearest;
+pub(crate) use unknown::closest_match;
 
 use crate::problem::FieldProblem;
-use fault::{Fault, FieldFault};
-use node::{Node, Step};
-use reader::Reader;
+use fault::{DeserializeError, FieldErrorKind};
+use node::{Node, PathSegment};
+use reader::NodeDeserializer;
 use serde::de::DeserializeOwned;
-pub use trimmed::{Texts, trimmed};
+pub use trimmed::{MapStrings, Texts, trimmed};
 
 /// Maximum number of errors reported per document.
-const FAULTS: usize = 32;
+const MAX_ERRORS: usize = 32;
 /// Maximum number of deserialisation attempts per document. A single error can take several
 /// attempts to repair.
-const READS: usize = 200;
+const MAX_ATTEMPTS: usize = 200;
 /// Maximum bytes processed across all attempts, so that large documents are retried fewer times.
-const BYTES_READ: usize = 32 * 1024 * 1024;
+const MAX_TOTAL_BYTES: usize = 32 * 1024 * 1024;
 
 /// A parsed JSON document that has not yet been deserialised into a type.
 #[derive(Debug, Clone)]
 pub struct Document {
     node: Node,
-    is_text: bool,
-    bytes: usize,
+    is_query_string: bool,
+    source_len: usize,
 }
 
 /// A deserialised value and the errors found in its document.
@@ -60,25 +60,28 @@ impl Document {
             return Err(FieldProblem::new("", "must be JSON; it is empty"));
         }
 
-        let problem = |rule: String| FieldProblem::new("", rule);
+        let document_error = |message: String| FieldProblem::new("", message);
         if std::str::from_utf8(json).is_err() || json.contains(&0) {
-            return Err(problem("must be JSON in UTF-8; it is in another encoding".to_owned()));
+            return Err(document_error("must be JSON in UTF-8; it is in another encoding".to_owned()));
         }
 
         let node = serde_json::from_slice(json)
-            .map_err(|error| problem(format!("must be JSON: {error}")))?;
-        Ok(Self { node, is_text: false, bytes: json.len() })
+            .map_err(|error| document_error(format!("must be JSON: {error}")))?;
+        Ok(Self { node, is_query_string: false, source_len: json.len() })
     }
 
     /// Creates a document from query string parameters, whose values are all strings.
-    pub fn of_texts(pairs: impl IntoIterator<Item = (String, String)>) -> Self {
-        let mut bytes = 0;
+    pub fn from_query_pairs(pairs: impl IntoIterator<Item = (String, String)>) -> Self {
+        let mut source_len = 0;
         let fields = pairs.into_iter().map(|(name, text)| {
-            bytes += name.len() + text.len();
+            source_len += name.len() + text.len();
             (name, Node::Text(text))
         });
-        Self { node: Node::Object(fields.collect()), is_text: true, bytes }
+        Self { node: Node::Object(fields.collect()), is_query_string: true, source_len }
     }
+
+#[deprecated(note = "renamed to `from_query_pairs`")]
+pub fn of_texts(pairs: impl IntoIterator<Item = (String, String)>) -> Self { Self::from_query_pairs(pairs) }
 
     /// Removes a field and returns it.
     pub fn take(&mut self, field: &str) -> Option<Self> {
@@ -91,12 +94,12 @@ impl Document {
         &mut self,
         section: &str,
         (from, into): (&str, &str),
-        is_other: impl Fn(&str) -> bool,
+        should_move: impl Fn(&str) -> bool,
     ) {
-        let Some(section) = self.node.at(&[Step::Field(section.to_owned())]) else { return };
-        let found = section.at(&[Step::Field(from.to_owned())]);
+        let Some(section) = self.node.get_mut(&[PathSegment::Field(section.to_owned())]) else { return };
+        let source = section.get_mut(&[PathSegment::Field(from.to_owned())]);
         if let Some(value) =
-            found.filter(|value| matches!(value, Node::Text(text) if is_other(text)))
+            source.filter(|value| matches!(value, Node::Text(text) if should_move(text)))
         {
             let value = std::mem::replace(value, Node::Null);
             section.take(into);
@@ -109,9 +112,9 @@ impl Document {
     /// Sets `field` to `text` if it is absent or null, provided that the document matches
     /// `condition`, a `(field, value)` pair.
     pub fn default_to(&mut self, (field, text): (&str, &str), condition: (&str, &str)) {
-        let path = |name: &str| [Step::Field(name.to_owned())];
-        let holds = matches!(self.node.at(&path(condition.0)), Some(Node::Text(it)) if it.trim().eq_ignore_ascii_case(condition.1));
-        if holds && matches!(self.node.at(&path(field)), None | Some(Node::Null)) {
+        let path = |name: &str| [PathSegment::Field(name.to_owned())];
+        let condition_met = matches!(self.node.get_mut(&path(condition.0)), Some(Node::Text(value)) if value.trim().eq_ignore_ascii_case(condition.1));
+        if condition_met && matches!(self.node.get_mut(&path(field)), None | Some(Node::Null)) {
             self.node.take(field);
             if let Node::Object(fields) = &mut self.node {
                 fields.push((field.to_owned(), Node::Text(text.to_owned())));
@@ -121,27 +124,27 @@ impl Document {
 
     /// Deserialises the document into a `T`, collecting errors along the way.
     pub fn draft<T: DeserializeOwned>(mut self) -> Result<Draft<T>, Vec<FieldProblem>> {
-        let mut named: Vec<Vec<Step>> = Vec::new();
+        let mut reported_paths: Vec<Vec<PathSegment>> = Vec::new();
         let mut problems = Vec::new();
-        for _ in 0..READS.min(BYTES_READ / self.bytes.max(1)).max(1) {
-            let fault = match T::deserialize(Reader { node: &self.node, is_text: self.is_text }) {
+        for _ in 0..MAX_ATTEMPTS.min(MAX_TOTAL_BYTES / self.source_len.max(1)).max(1) {
+            let error = match T::deserialize(NodeDeserializer { node: &self.node, is_query_string: self.is_query_string }) {
                 Ok(value) => return Ok(Draft { value, problems }),
-                Err(fault) => fault,
+                Err(error) => error,
             };
 
-            let mut path = fault.path();
-            if fault.field.is_none() && self.node.drop_null(&path) {
+            let mut path = error.path();
+            if error.field.is_none() && self.node.remove_if_null(&path) {
                 continue;
             }
-            path.extend(fault.field.iter().map(|(_, name)| Step::Field(name.clone())));
+            path.extend(error.field.iter().map(|(_, name)| PathSegment::Field(name.clone())));
 
             // Don't report errors caused by an earlier error or by its repair.
-            let is_known = |known: &Vec<Step>| path.starts_with(known) || known.starts_with(&path);
-            if !named.iter().any(is_known) {
-                problems.push(fault.problem());
-                named.push(path);
+            let overlaps = |reported: &Vec<PathSegment>| path.starts_with(reported) || reported.starts_with(&path);
+            if !reported_paths.iter().any(overlaps) {
+                problems.push(error.to_problem());
+                reported_paths.push(path);
             }
-            if problems.len() >= FAULTS || !repair(&mut self.node, &fault) {
+            if problems.len() >= MAX_ERRORS || !repair(&mut self.node, &error) {
                 break;
             }
         }
@@ -151,18 +154,18 @@ impl Document {
 
 /// Modifies the document so that deserialisation can get past `error`. Returns `false` if that is
 /// not possible.
-fn repair(document: &mut Node, fault: &Fault) -> bool {
-    let mut path = fault.path();
-    if let Some((kind, name)) = &fault.field {
-        let Some(object) = document.at(&path) else { return false };
-        if let Node::Hole(_) = object {
+fn repair(document: &mut Node, error: &DeserializeError) -> bool {
+    let mut path = error.path();
+    if let Some((kind, name)) = &error.field {
+        let Some(object) = document.get_mut(&path) else { return false };
+        if let Node::Placeholder(_) = object {
             *object = Node::Object(Vec::new());
         }
         let Node::Object(fields) = object else { return false };
         match kind {
-            FieldFault::Missing => fields.push((name.clone(), Node::Hole(0))),
-            FieldFault::Unknown => fields.retain(|(field, _)| field != name),
-            FieldFault::Repeated => {
+            FieldErrorKind::Missing => fields.push((name.clone(), Node::Placeholder(0))),
+            FieldErrorKind::Unknown => fields.retain(|(field, _)| field != name),
+            FieldErrorKind::Duplicate => {
                 let mut is_first = true;
                 fields.retain(|(field, _)| field != name || std::mem::take(&mut is_first));
             }
@@ -171,18 +174,18 @@ fn repair(document: &mut Node, fault: &Fault) -> bool {
     }
 
     loop {
-        let Some((last, around)) = path.split_last() else { return false };
-        match document.at(&path) {
-            Some(Node::Hole(sample)) if reader::has_next(*sample) => *sample += 1,
+        let Some((last, parent_path)) = path.split_last() else { return false };
+        match document.get_mut(&path) {
+            Some(Node::Placeholder(sample)) if reader::has_next_placeholder(*sample) => *sample += 1,
             // No placeholder value is valid here, so repair the parent instead.
-            Some(Node::Hole(_)) | None => {
+            Some(Node::Placeholder(_)) | None => {
                 path.pop();
                 continue;
             }
             Some(value) => match last {
-                Step::Item(_) => *value = Node::Hole(0),
-                Step::Field(name) => {
-                    return document.at(around).is_some_and(|object| object.take(name).is_some());
+                PathSegment::Index(_) => *value = Node::Placeholder(0),
+                PathSegment::Field(name) => {
+                    return document.get_mut(parent_path).is_some_and(|object| object.take(name).is_some());
                 }
             },
         }
@@ -192,34 +195,41 @@ fn repair(document: &mut Node, fault: &Fault) -> bool {
 
 impl<T> Draft<T> {
     /// Maps the value, preserving the errors.
-    pub fn map<U>(self, make: impl FnOnce(T) -> U) -> Draft<U> {
-        Draft { value: make(self.value), problems: self.problems }
+    pub fn map<U>(self, f: impl FnOnce(T) -> U) -> Draft<U> {
+        Draft { value: f(self.value), problems: self.problems }
     }
 
     /// Returns the value if there are no deserialisation errors and `validation_errors` is empty.
-    pub fn judge(self, broken: Vec<FieldProblem>) -> Result<T, Vec<FieldProblem>> {
-        let problems = joined(self.problems, broken);
+    pub fn into_result(self, validation_errors: Vec<FieldProblem>) -> Result<T, Vec<FieldProblem>> {
+        let problems = merge_problems(self.problems, validation_errors);
         if problems.is_empty() { Ok(self.value) } else { Err(problems) }
     }
+
+#[deprecated(note = "renamed to `into_result`")]
+pub fn judge(self, validation_errors: Vec<FieldProblem>) -> Result<T, Vec<FieldProblem>> { self.into_result(validation_errors) }
 }
 
 /// Appends `additional` to `problems`, skipping fields that already have a problem.
-pub fn joined(mut problems: Vec<FieldProblem>, more: Vec<FieldProblem>) -> Vec<FieldProblem> {
-    let is_within = |field: &str, around: &str| {
+pub fn merge_problems(mut problems: Vec<FieldProblem>, additional: Vec<FieldProblem>) -> Vec<FieldProblem> {
+    let is_within = |field: &str, parent: &str| {
         field
-            .strip_prefix(around)
+            .strip_prefix(parent)
             .is_some_and(|rest| rest.is_empty() || rest.starts_with(['.', '[']))
     };
 
-    let known: Vec<String> = problems.iter().map(|problem| problem.field.clone()).collect();
-    let is_news = |problem: &FieldProblem| {
-        !known
+    let reported_fields: Vec<String> = problems.iter().map(|problem| problem.field.clone()).collect();
+    let is_unreported = |problem: &FieldProblem| {
+        !reported_fields
             .iter()
             .any(|field| is_within(&problem.field, field) || is_within(field, &problem.field))
     };
-    problems.extend(more.into_iter().filter(is_news));
+    problems.extend(additional.into_iter().filter(is_unreported));
     problems
 }
+
+// Aliases that keep code written for earlier releases compiling.
+#[doc(hidden)]
+pub use self::{merge_problems as joined};
 
 #[cfg(test)]
 mod tests {
@@ -236,38 +246,38 @@ mod tests {
         #[serde(default)]
         labels: BTreeMap<String, String>,
         #[serde(default)]
-        steps: Vec<Verb>,
+        steps: Vec<Action>,
         #[serde(default)]
-        place: Option<Place>,
+        place: Option<StreetAddress>,
         at: Option<uuid::Uuid>,
     }
 
     #[derive(Debug, PartialEq, Deserialize)]
     #[serde(rename_all = "snake_case")]
-    enum Verb {
+    enum Action {
         Send(String),
         HangUp,
     }
 
     #[derive(Debug, PartialEq, Deserialize)]
     #[serde(deny_unknown_fields)]
-    struct Place {
+    struct StreetAddress {
         street: String,
         number: u32,
     }
 
-    fn faults(json: &str) -> Vec<String> {
+    fn error_messages(json: &str) -> Vec<String> {
         let problems = read::<Order>(json.as_bytes()).expect_err(json);
         problems.iter().map(|problem| problem.to_string()).collect()
     }
 
     #[test]
-    fn every_fault_is_named_at_once() {
+    fn all_errors_are_reported_together() {
         let json = r#"{ "nmae": "a", "count": 300, "labels": { "a": 1, "b": "c" },
             "steps": [{ "send": 1 }, { "send": "a", "hang_up": null }, "hang_up", "wave", "send"],
             "place": { "number": "five", "door": 1 }, "at": "here" }"#;
         assert_eq!(
-            faults(json),
+            error_messages(json),
             [
                 "nmae is not a known field; did you mean `name`?",
                 "count must be a whole number of 0 to 255",
@@ -286,55 +296,55 @@ mod tests {
     }
 
     #[test]
-    fn a_fault_is_named_once_and_hides_no_other() {
-        assert_eq!(faults(r#"{"name": 1}"#), ["name must be a string, not a whole number"]);
+    fn errors_are_deduplicated_and_capped() {
+        assert_eq!(error_messages(r#"{"name": 1}"#), ["name must be a string, not a whole number"]);
         assert_eq!(
-            faults(r#"{"name": "a", "name": "b", "count": -1}"#),
+            error_messages(r#"{"name": "a", "name": "b", "count": -1}"#),
             ["name must be given once", "count must be a whole number of 0 to 255"]
         );
         assert_eq!(
-            faults(r#"{"place": "here"}"#),
+            error_messages(r#"{"place": "here"}"#),
             ["place must be an object, not a string", "name must be given"]
         );
-        assert_eq!(faults("[]"), [" must be an object, not a list"]);
-        let many: Vec<_> = (0..1_000).map(|n| format!("\"x{n}\": 1")).collect();
-        assert_eq!(faults(&format!("{{{}}}", many.join(","))).len(), FAULTS);
+        assert_eq!(error_messages("[]"), [" must be an object, not a list"]);
+        let unknown_fields: Vec<_> = (0..1_000).map(|n| format!("\"x{n}\": 1")).collect();
+        assert_eq!(error_messages(&format!("{{{}}}", unknown_fields.join(","))).len(), MAX_ERRORS);
     }
 
     #[test]
-    fn words_are_read_in_any_case_and_after_a_byte_order_mark() {
-        let order = |json: &str| read::<Order>(json.as_bytes()).expect(json);
-        let plain = order(r#"{"name": "a", "count": 3, "steps": [{"send": "A"}, "hang_up"]}"#);
-        let typed = "\u{feff}{\"name\": \"a\", \"count\": 3.0, \"steps\": [{\"Send\": \"A\"}, \" Hang-Up\"]}";
-        assert_eq!(order(typed), plain);
+    fn accepts_bom_and_case_insensitive_variants() {
+        let parse_order = |json: &str| read::<Order>(json.as_bytes()).expect(json);
+        let expected = parse_order(r#"{"name": "a", "count": 3, "steps": [{"send": "A"}, "hang_up"]}"#);
+        let lenient_json = "\u{feff}{\"name\": \"a\", \"count\": 3.0, \"steps\": [{\"Send\": \"A\"}, \" Hang-Up\"]}";
+        assert_eq!(parse_order(lenient_json), expected);
     }
 
     #[test]
-    fn other_forms_mean_the_same() {
-        let order = |json: &str| read::<Order>(json.as_bytes()).expect(json);
-        let plain = order(r#"{"name": "a", "count": 3, "steps": ["hang_up"]}"#);
-        let other =
+    fn coerces_numeric_strings_nulls_and_single_values() {
+        let parse_order = |json: &str| read::<Order>(json.as_bytes()).expect(json);
+        let expected = parse_order(r#"{"name": "a", "count": 3, "steps": ["hang_up"]}"#);
+        let lenient_json =
             r#"{"name": "a", "count": "3", "labels": null, "place": null, "steps": "hang_up"}"#;
-        assert_eq!(order(other), plain);
-        assert_eq!(faults(r#"{"name": null}"#), ["name must be given"]);
+        assert_eq!(parse_order(lenient_json), expected);
+        assert_eq!(error_messages(r#"{"name": null}"#), ["name must be given"]);
         assert_eq!(
-            faults(r#"{"name": "a", "steps": [null]}"#),
+            error_messages(r#"{"name": "a", "steps": [null]}"#),
             ["steps[0] must be `send` or `hang_up`, not null"]
         );
     }
 
     #[test]
-    fn what_is_no_json_is_named_as_such() {
-        let rule = |bytes: &[u8]| read::<Order>(bytes).expect_err("refused").remove(0).rule;
-        assert!(rule(b"{\"name\": ").starts_with("must be JSON: EOF"));
+    fn malformed_or_non_utf8_json_is_rejected() {
+        let error_message = |bytes: &[u8]| read::<Order>(bytes).expect_err("refused").remove(0).rule;
+        assert!(error_message(b"{\"name\": ").starts_with("must be JSON: EOF"));
         let utf16: Vec<u8> = "{}".encode_utf16().flat_map(u16::to_le_bytes).collect();
         for bytes in [b"{\"name\": \"caf\xe9\"}".as_slice(), &utf16] {
-            assert_eq!(rule(bytes), "must be JSON in UTF-8; it is in another encoding");
+            assert_eq!(error_message(bytes), "must be JSON in UTF-8; it is in another encoding");
         }
     }
 
     #[test]
-    fn parameters_are_texts() {
+    fn query_parameters_are_parsed_from_strings() {
         #[derive(Debug, Deserialize)]
         #[serde(deny_unknown_fields)]
         struct Query {
@@ -342,16 +352,16 @@ mod tests {
             active: Option<bool>,
         }
 
-        let read = |pairs: &[(&str, &str)]| {
+        let parse_query = |pairs: &[(&str, &str)]| {
             let pairs = pairs.iter().map(|(name, text)| ((*name).to_owned(), (*text).to_owned()));
-            Document::of_texts(pairs).draft::<Query>().expect("a draft")
+            Document::from_query_pairs(pairs).draft::<Query>().expect("a draft")
         };
 
-        let good = read(&[("limit", "5"), ("active", "true")]);
-        assert_eq!((good.value.limit, good.value.active), (Some(5), Some(true)));
+        let valid = parse_query(&[("limit", "5"), ("active", "true")]);
+        assert_eq!((valid.value.limit, valid.value.active), (Some(5), Some(true)));
 
-        let bad = read(&[("limit", "abc"), ("active", "yes"), ("page", "2")]);
-        let problems: Vec<_> = bad.problems.iter().map(ToString::to_string).collect();
+        let invalid = parse_query(&[("limit", "abc"), ("active", "yes"), ("page", "2")]);
+        let problems: Vec<_> = invalid.problems.iter().map(ToString::to_string).collect();
         assert_eq!(
             problems,
             [

@@ -15,34 +15,34 @@ pub(super) enum Node {
     Object(Vec<(String, Self)>),
     /// Stands in for an invalid value and deserialises as any type. The index selects the entry of
     /// `PLACEHOLDER_STRINGS` to use where a string is expected.
-    Hole(usize),
+    Placeholder(usize),
 }
 
 /// One segment of the path to a value.
 #[derive(Debug, Clone, PartialEq, Eq)]
-pub(super) enum Step {
+pub(super) enum PathSegment {
     Field(String),
-    Item(usize),
+    Index(usize),
 }
 
 impl Node {
     /// Returns the value at `path`.
-    pub(super) fn at(&mut self, path: &[Step]) -> Option<&mut Self> {
-        path.iter().try_fold(self, |node, step| match (node, step) {
-            (Self::Object(fields), Step::Field(name)) => {
+    pub(super) fn get_mut(&mut self, path: &[PathSegment]) -> Option<&mut Self> {
+        path.iter().try_fold(self, |node, segment| match (node, segment) {
+            (Self::Object(fields), PathSegment::Field(name)) => {
                 fields.iter_mut().find(|(field, _)| field == name).map(|(_, value)| value)
             }
-            (Self::List(items), Step::Item(index)) => items.get_mut(*index),
+            (Self::List(items), PathSegment::Index(index)) => items.get_mut(*index),
             _ => None,
         })
     }
 
     /// Removes the field at `path` if it is null, because null is treated as absent. Returns `true`
     /// if it was removed.
-    pub(super) fn drop_null(&mut self, path: &[Step]) -> bool {
-        let Some((Step::Field(name), around)) = path.split_last() else { return false };
-        let is_null = matches!(self.at(path), Some(Self::Null));
-        is_null && self.at(around).is_some_and(|object| object.take(name).is_some())
+    pub(super) fn remove_if_null(&mut self, path: &[PathSegment]) -> bool {
+        let Some((PathSegment::Field(name), parent_path)) = path.split_last() else { return false };
+        let is_null = matches!(self.get_mut(path), Some(Self::Null));
+        is_null && self.get_mut(parent_path).is_some_and(|object| object.take(name).is_some())
     }
 
     /// Removes the last field with this name from an object.
@@ -55,13 +55,13 @@ impl Node {
 
 impl<'de> Deserialize<'de> for Node {
     fn deserialize<D: Deserializer<'de>>(deserializer: D) -> Result<Self, D::Error> {
-        deserializer.deserialize_any(Whole)
+        deserializer.deserialize_any(NodeVisitor)
     }
 }
 
-struct Whole;
+struct NodeVisitor;
 
-impl<'de> Visitor<'de> for Whole {
+impl<'de> Visitor<'de> for NodeVisitor {
     type Value = Node;
 
     fn expecting(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {

@@ -5,38 +5,42 @@ use serde::de::{Deserialize, Deserializer};
 /// Deserialises a string or list of strings, trimming whitespace from each.
 pub fn trimmed<'de, T, D>(deserializer: D) -> Result<T, D::Error>
 where
-    T: Texts + Deserialize<'de>,
+    T: MapStrings + Deserialize<'de>,
     D: Deserializer<'de>,
 {
-    T::deserialize(deserializer).map(|texts| texts.each(|text| text.trim().to_owned()))
+    T::deserialize(deserializer).map(|strings| strings.each(|text| text.trim().to_owned()))
 }
 
 /// A string, or a container of strings, that can be transformed.
-pub trait Texts {
+pub trait MapStrings {
     /// Applies `f` to every string.
-    fn each(self, change: impl Fn(String) -> String) -> Self;
+    fn each(self, f: impl Fn(String) -> String) -> Self;
 }
 
-impl Texts for String {
-    fn each(self, change: impl Fn(Self) -> Self) -> Self {
-        change(self)
+impl MapStrings for String {
+    fn each(self, f: impl Fn(Self) -> Self) -> Self {
+        f(self)
     }
 }
 
-impl Texts for Option<String> {
-    fn each(self, change: impl Fn(String) -> String) -> Self {
-        self.map(change)
+impl MapStrings for Option<String> {
+    fn each(self, f: impl Fn(String) -> String) -> Self {
+        self.map(f)
     }
 }
 
-impl Texts for Vec<String> {
-    fn each(self, change: impl Fn(String) -> String) -> Self {
-        self.into_iter().map(change).collect()
+impl MapStrings for Vec<String> {
+    fn each(self, f: impl Fn(String) -> String) -> Self {
+        self.into_iter().map(f).collect()
     }
 }
 
-impl Texts for Option<Vec<String>> {
-    fn each(self, change: impl Fn(String) -> String) -> Self {
-        self.map(|texts| texts.each(change))
+impl MapStrings for Option<Vec<String>> {
+    fn each(self, f: impl Fn(String) -> String) -> Self {
+        self.map(|strings| strings.each(f))
     }
 }
+
+// Aliases that keep code written for earlier releases compiling.
+#[doc(hidden)]
+pub use self::{MapStrings as Texts};

@@ -24,36 +24,36 @@ const SYNONYMS: [(&str, &str); 19] = [
     ("q", "text"),
 ];
 /// Maximum number of known fields to list when there is no close match.
-const LISTED: usize = 40;
+const MAX_LISTED_FIELDS: usize = 40;
 
 /// Returns the error message for the unknown field `name`, suggesting an alternative from `known`
 /// if possible.
-pub(super) fn rule(name: &str, known: &[&str]) -> String {
-    const UNKNOWN: &str = "is not a known field";
-    let sent = plain(name);
-    let is_here = |hint: &str| known.contains(&hint.split('.').next().unwrap_or(hint));
-    let synonym = SYNONYMS.iter().find(|(other, hint)| *other == sent && is_here(hint));
+pub(super) fn unknown_field_message(name: &str, known: &[&str]) -> String {
+    const MESSAGE_PREFIX: &str = "is not a known field";
+    let normalised = normalise_name(name);
+    let is_applicable = |hint: &str| known.contains(&hint.split('.').next().unwrap_or(hint));
+    let synonym = SYNONYMS.iter().find(|(alias, hint)| *alias == normalised && is_applicable(hint));
 
-    match synonym.map(|(_, hint)| *hint).or_else(|| nearest(name, known)) {
-        Some(hint) => format!("{UNKNOWN}; did you mean `{hint}`?"),
-        None if (1..=LISTED).contains(&known.len()) => {
-            format!("{UNKNOWN}; the known ones are `{}`", known.join("`, `"))
+    match synonym.map(|(_, hint)| *hint).or_else(|| closest_match(name, known)) {
+        Some(hint) => format!("{MESSAGE_PREFIX}; did you mean `{hint}`?"),
+        None if (1..=MAX_LISTED_FIELDS).contains(&known.len()) => {
+            format!("{MESSAGE_PREFIX}; the known ones are `{}`", known.join("`, `"))
         }
-        None => UNKNOWN.to_owned(),
+        None => MESSAGE_PREFIX.to_owned(),
     }
 }
 
 /// Returns the entry in `known` that `name` is most likely a misspelling of.
-pub(crate) fn nearest<'a>(name: &str, known: &[&'a str]) -> Option<&'a str> {
-    let sent = plain(name);
-    let distances = known.iter().map(|it| (strsim::damerau_levenshtein(&plain(it), &sent), *it));
-    let (distance, word) = distances.min()?;
+pub(crate) fn closest_match<'a>(name: &str, known: &[&'a str]) -> Option<&'a str> {
+    let normalised = normalise_name(name);
+    let distances = known.iter().map(|candidate| (strsim::damerau_levenshtein(&normalise_name(candidate), &normalised), *candidate));
+    let (distance, closest) = distances.min()?;
     // Scale the tolerance with length, because two edits can turn a short word into an unrelated
     // one.
-    (distance <= (word.len() / 4).clamp(1, 3)).then_some(word)
+    (distance <= (closest.len() / 4).clamp(1, 3)).then_some(closest)
 }
 
-fn plain(name: &str) -> String {
+fn normalise_name(name: &str) -> String {
     name.replace(['_', '-', ' '], "").to_ascii_lowercase()
 }
 
@@ -62,10 +62,10 @@ mod tests {
     use super::*;
 
     #[test]
-    fn the_nearest_field_or_its_synonym_is_named() {
-        let monitor =
+    fn suggests_closest_field_or_synonym() {
+        let monitor_fields =
             ["name", "kind", "target", "interval", "labels", "http", "assert", "depends_on"];
-        for (sent, hint) in [
+        for (input, hint) in [
             ("nmae", "name"),
             ("dependsOn", "depends_on"),
             ("Intervall", "interval"),
@@ -73,16 +73,16 @@ mod tests {
             ("headers", "http.headers"),
         ] {
             assert_eq!(
-                rule(sent, &monitor),
+                unknown_field_message(input, &monitor_fields),
                 format!("is not a known field; did you mean `{hint}`?")
             );
         }
         assert_eq!(
-            rule("alert", &["assert", "name"]),
+            unknown_field_message("alert", &["assert", "name"]),
             "is not a known field; the known ones are `assert`, `name`"
         );
         assert_eq!(
-            rule("statusCode", &["rcode", "status"]),
+            unknown_field_message("statusCode", &["rcode", "status"]),
             "is not a known field; did you mean `status`?"
         );
     }

@@ -11,7 +11,7 @@
 
 use super::replace_values;
 use crate::redaction::fields::{MARKER, names};
-use crate::redaction::{ELLIPSIS, ShownValue};
+use crate::redaction::{ELLIPSIS, AssertionValue};
 
 /// Phrases that introduce a server's reply in an agent's message.
 const WORDS: [&str; 2] = [" refuses the login: ", " answered: "];
@@ -26,7 +26,7 @@ pub fn redact_cut_message(message: &str) -> Option<String> {
 
 fn flow(message: &str) -> Option<String> {
     message.split_once("` is false: ").filter(|(step, _)| step.contains("step "))?;
-    replace_values(message, |ShownValue { path, text, is_cut }| {
+    replace_values(message, |AssertionValue { path, text, is_cut }| {
         let is_redacted = text == ELLIPSIS || text.trim_matches('*').is_empty();
         if !is_redacted && (is_cut || names::is_secret(path)) { MARKER } else { text }.to_owned()
     })

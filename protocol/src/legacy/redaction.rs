@@ -1,6 +1,6 @@
 //! Uses released wording to find and redact the parts of a message that quote the target.
 
-use crate::redaction::{ELLIPSIS, ShownValue, redact_value, redact_words};
+use crate::redaction::{ELLIPSIS, AssertionValue, redact_value, redact_prose};
 
 /// Separates a failed assertion from the values that it read.
 const VALUES: &str = "` is false: ";
@@ -13,13 +13,13 @@ pub fn redact_message(message: &str) -> Option<String> {
         // A message begins with the address and our explanation. The server's answer follows.
         let start = [": ", " ("].iter().filter_map(|lead| message.find(lead)).min();
         let (own, words) = message.split_at(start.unwrap_or(message.len()));
-        format!("{own}{}", redact_words(words))
+        format!("{own}{}", redact_prose(words))
     });
     (shown != message).then_some(shown)
 }
 
 /// Replaces the string values in a failed assertion's message. Returns `None` for other messages.
-pub fn replace_values(message: &str, with: impl Fn(ShownValue<'_>) -> String) -> Option<String> {
+pub fn replace_values(message: &str, with: impl Fn(AssertionValue<'_>) -> String) -> Option<String> {
     let (expression, values) = message.split_once(VALUES)?;
     let mut parts = values.split(TEXT);
     let mut before = parts.next()?;
@@ -29,7 +29,7 @@ pub fn replace_values(message: &str, with: impl Fn(ShownValue<'_>) -> String) ->
         let end = cut.or_else(|| part.find("\", ")).or_else(|| part.rfind('"'));
         let (text, rest) = part.split_at(end.unwrap_or(part.len()));
         let path = before.rsplit(", ").next().unwrap_or(before);
-        let value = ShownValue { path, text, is_cut: cut.is_some() || end.is_none() };
+        let value = AssertionValue { path, text, is_cut: cut.is_some() || end.is_none() };
         shown.extend([TEXT, &with(value), rest]);
         before = rest;
     }

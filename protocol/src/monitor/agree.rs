@@ -21,32 +21,32 @@ pub enum Aspect {
 
 impl Aspect {
     /// Checks that the monitor's kind reports this aspect. The error message says which kinds do.
-    fn seen_by(self, spec: &MonitorSpec) -> Result<(), &'static str> {
-        let (is_seen, rule) = match self {
+    fn check_supported(self, spec: &MonitorSpec) -> Result<(), &'static str> {
+        let (is_supported, message) = match self {
             Self::Answers => (spec.kind == Kind::Dns, "needs kind dns"),
             Self::Certificate => {
-                ((spec.kind.info().speaks_tls)(spec), "needs a check that speaks TLS")
+                ((spec.kind.info().uses_tls)(spec), "needs a check that speaks TLS")
             }
             Self::Body | Self::HttpVersion => (spec.kind == Kind::Http, "needs kind http"),
         };
-        if is_seen { Ok(()) } else { Err(rule) }
+        if is_supported { Ok(()) } else { Err(message) }
     }
 }
 
-pub(super) fn check(spec: &MonitorSpec, found: &mut Problems) {
+pub(super) fn check(spec: &MonitorSpec, problems: &mut Problems) {
     if spec.agree.is_empty() {
         return;
     }
-    found.unless(
-        spec.every_region() || spec.regions.len() > 1,
+    problems.require(
+        spec.runs_in_all_regions() || spec.regions.len() > 1,
         "agree",
         "needs at least two regions to compare",
     );
     for (index, aspect) in spec.agree.iter().enumerate() {
         let field = format!("agree[{index}]");
-        found.unless(!spec.agree[..index].contains(aspect), &field, "must not repeat");
-        if let Err(rule) = aspect.seen_by(spec) {
-            found.unless(false, &field, rule);
+        problems.require(!spec.agree[..index].contains(aspect), &field, "must not repeat");
+        if let Err(error) = aspect.check_supported(spec) {
+            problems.require(false, &field, error);
         }
     }
 }

@@ -4,7 +4,7 @@
 //! rejected for other kinds.
 
 use super::options::is_default;
-use super::share::Share;
+use super::share::Percentage;
 use super::status::{self, StatusRange};
 use crate::duration::Span;
 use serde::{Deserialize, Serialize};
@@ -33,7 +33,7 @@ pub struct Expect {
     pub certificate_days: Option<u32>,
     /// Minimum percentage of the leaf certificate's lifetime that must remain.
     #[serde(skip_serializing_if = "Option::is_none")]
-    pub certificate_share: Option<Share>,
+    pub certificate_share: Option<Percentage>,
     /// A string that the response body must not contain. HTTP only.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub body_without: Option<String>,
@@ -54,7 +54,7 @@ pub struct Expect {
     /// Minimum time until any certificate in the chain expires, as a percentage of the
     /// certificate's lifetime.
     #[serde(skip_serializing_if = "Option::is_none")]
-    pub chain_share: Option<Share>,
+    pub chain_share: Option<Percentage>,
     /// Maximum packet loss in percent, from 0 to 99. By default, a single reply is enough. ICMP
     /// only.
     #[serde(skip_serializing_if = "Option::is_none")]
@@ -96,11 +96,11 @@ pub struct Warn {
     pub headers: BTreeMap<String, String>,
     pub certificate_days: Option<u32>,
     #[serde(skip_serializing_if = "Option::is_none")]
-    pub certificate_share: Option<Share>,
+    pub certificate_share: Option<Percentage>,
     #[serde(skip_serializing_if = "Option::is_none")]
     pub chain_days: Option<u32>,
     #[serde(skip_serializing_if = "Option::is_none")]
-    pub chain_share: Option<Share>,
+    pub chain_share: Option<Percentage>,
     #[serde(skip_serializing_if = "Option::is_none")]
     pub loss: Option<u8>,
     #[serde(skip_serializing_if = "Option::is_none")]

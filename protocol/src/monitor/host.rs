@@ -10,14 +10,14 @@ impl MonitorSpec {
     ///
     /// A proxy takes precedence over the target, a configured IP address over a host name, and a
     /// DNS server over the name being queried.
-    pub fn asked_host(&self) -> String {
+    pub fn connection_host(&self) -> String {
         if let Some(proxy) = self.http.proxy.as_deref().and_then(|text| parse_proxy(text).ok())
             && let Some(host) = proxy.url.host_str()
         {
             return host.to_owned();
         }
 
-        let asked = match (self.kind, &self.dns.server) {
+        let destination = match (self.kind, &self.dns.server) {
             (Kind::Dns, Some(server)) => server,
             (Kind::Dns, None) => return self.target.clone(),
             _ => &self.target,
@@ -26,13 +26,16 @@ impl MonitorSpec {
             return address.to_string();
         }
 
-        let asked = &as_http(asked);
-        let url = parse_url(asked).or_else(|_| parse_endpoint(asked).map(|endpoint| endpoint.url));
+        let destination = &as_http(destination);
+        let url = parse_url(destination).or_else(|_| parse_endpoint(destination).map(|endpoint| endpoint.url));
         match url.as_ref().ok().and_then(|url| url.host_str()) {
             Some(host) => host.to_owned(),
-            None => asked.clone(),
+            None => destination.clone(),
         }
     }
+
+#[deprecated(note = "renamed to `connection_host`")]
+pub fn asked_host(&self) -> String { self.connection_host() }
 
     /// Returns the host and port of the monitor's first OAuth 2.0 token endpoint.
     pub fn token_server(&self) -> Option<String> {
@@ -46,11 +49,11 @@ mod tests {
     use super::*;
 
     #[test]
-    fn monitors_of_one_host_are_known_as_such() {
+    fn connection_host_is_consistent_across_kinds() {
         let host = |spec: &str| {
             let spec = format!(r#"{{"name": "a", {spec}}}"#);
             let spec = MonitorSpec::from_json(spec.as_bytes()).expect("a good monitor");
-            spec.asked_host()
+            spec.connection_host()
         };
 
         for spec in [
@@ -72,7 +75,7 @@ mod tests {
             assert_eq!(host(spec), "192.0.2.1", "{spec}");
         }
 
-        let asks_the_system = host(r#""kind": "dns", "target": "_sip._tcp.example.com""#);
-        assert_eq!(asks_the_system, "_sip._tcp.example.com");
+        let system_resolver_host = host(r#""kind": "dns", "target": "_sip._tcp.example.com""#);
+        assert_eq!(system_resolver_host, "_sip._tcp.example.com");
     }
 }

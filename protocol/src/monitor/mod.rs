@@ -22,7 +22,7 @@ mod warnings;
 
 use crate::duration::{Span, seconds, some_seconds};
 use crate::json::{self, Document, Draft, trimmed};
-use crate::limits::EXTRA_TIME;
+use crate::limits::CHECK_GRACE_PERIOD;
 use crate::names::slugs;
 use crate::probes::domain::DomainOptions;
 use crate::probes::flow::FlowOptions;
@@ -43,7 +43,7 @@ pub use agree::Aspect;
 pub(crate) use check::Problems;
 pub(crate) use check::login::LoginRules;
 pub use expect::{Expect, Warn};
-pub use failure_rate::{FailureRate, FailureShares};
+pub use failure_rate::{FailureRate, FailureThresholds, FailureShares};
 pub use needs::FEATURES;
 pub(crate) use options::is_default;
 pub use options::{
@@ -51,9 +51,9 @@ pub use options::{
     IcmpOptions, LoginOptions, Method, NetworkOptions, Oauth2, RecordType, Security, StartTls,
     Step, TcpOptions, TlsOptions, TlsVersion,
 };
-pub use share::Share;
+pub use share::{Percentage, Share};
 pub use status::StatusRange;
-pub(crate) use status::ranges as status_ranges;
+pub(crate) use status::deserialize_ranges as status_ranges;
 pub use trace::{sends_traceparent, trace_link};
 
 /// A monitor's configuration. Only `name` and `target` are required.
@@ -66,7 +66,7 @@ pub struct MonitorSpec {
     #[serde(deserialize_with = "slugs")]
     pub name: String,
     /// A display name shown instead of `name`. A single line of up to 120 characters.
-    #[serde(default, deserialize_with = "optional_line", skip_serializing_if = "Option::is_none")]
+    #[serde(default, deserialize_with = "deserialize_non_empty", skip_serializing_if = "Option::is_none")]
     pub title: Option<String>,
     #[serde(default)]
     pub kind: Kind,
@@ -82,7 +82,7 @@ pub struct MonitorSpec {
     #[serde(default, deserialize_with = "some_seconds")]
     pub timeout: Option<Span>,
     /// The regions to check from, or `["*"]` for all regions.
-    #[serde(default = "every_region", deserialize_with = "slugs")]
+    #[serde(default = "default_regions", deserialize_with = "slugs")]
     pub regions: Vec<String>,
     #[serde(default)]
     pub http: HttpOptions,
@@ -152,28 +152,28 @@ pub struct MonitorSpec {
     #[serde(default, skip_serializing_if = "is_default")]
     pub trace: bool,
     /// URL template for viewing a trace, such as `https://jaeger.example.com/trace/{trace_id}`.
-    #[serde(default, deserialize_with = "optional_line", skip_serializing_if = "Option::is_none")]
+    #[serde(default, deserialize_with = "deserialize_non_empty", skip_serializing_if = "Option::is_none")]
     pub trace_url: Option<String>,
-    #[serde(default = "yes")]
+    #[serde(default = "default_enabled")]
     pub enabled: bool,
 }
 
 /// Fields used only by the control plane. They are stripped from the specifications sent to agents,
 /// because released agents reject unknown fields.
-const NOT_FOR_AGENTS: [&str; 5] = ["runbook", "agree", "title", "trace", "trace_url"];
+const CONTROL_PLANE_FIELDS: [&str; 5] = ["runbook", "agree", "title", "trace", "trace_url"];
 /// Fields of `policy` that are used only by the control plane and are not sent to agents.
-const POLICY_NOT_FOR_AGENTS: [&str; 2] = ["notify_after", "failure_rate"];
+const CONTROL_PLANE_POLICY_FIELDS: [&str; 2] = ["notify_after", "failure_rate"];
 
 /// Applies cross-field defaults and rewrites to a monitor document before it is deserialised.
 pub fn normalise(document: &mut Document) {
-    share::sort_shares(document);
+    share::move_percentages(document);
     // Domain registries reject queries at the normal default interval.
     document.default_to(("interval", "1h"), ("kind", "domain"));
 }
 
 /// Converts a specification's JSON to the form sent to agents.
-pub fn for_agents(json: String) -> String {
-    if !NOT_FOR_AGENTS.iter().chain(&POLICY_NOT_FOR_AGENTS).any(|field| json.contains(field)) {
+pub fn to_agent_json(json: String) -> String {
+    if !CONTROL_PLANE_FIELDS.iter().chain(&CONTROL_PLANE_POLICY_FIELDS).any(|field| json.contains(field)) {
         return json;
     }
     let Ok(serde_json::Value::Object(mut fields)) = serde_json::from_str(&json) else {
@@ -183,14 +183,14 @@ pub fn for_agents(json: String) -> String {
     // Keep `agree: ["body"]`, which tells agents to report the body hashes needed for comparison
     // (see [`MonitorSpec::required_capabilities`]).
     let body = serde_json::json!("body");
-    let hashes =
+    let body_comparison =
         fields.get("agree").and_then(|agree| agree.as_array()?.contains(&body).then_some(()));
 
-    fields.retain(|name, _| !NOT_FOR_AGENTS.contains(&name.as_str()));
+    fields.retain(|name, _| !CONTROL_PLANE_FIELDS.contains(&name.as_str()));
     if let Some(serde_json::Value::Object(policy)) = fields.get_mut("policy") {
-        policy.retain(|name, _| !POLICY_NOT_FOR_AGENTS.contains(&name.as_str()));
+        policy.retain(|name, _| !CONTROL_PLANE_POLICY_FIELDS.contains(&name.as_str()));
     }
-    if hashes.is_some() {
+    if body_comparison.is_some() {
         fields.insert("agree".to_owned(), serde_json::json!([body]));
     }
     serde_json::Value::Object(fields).to_string()
@@ -201,7 +201,7 @@ pub fn for_agents(json: String) -> String {
 #[serde(deny_unknown_fields, default)]
 #[cfg_attr(feature = "openapi", derive(utoipa::ToSchema))]
 pub struct Policy {
-    #[serde(deserialize_with = "quorum")]
+    #[serde(deserialize_with = "deserialize_quorum")]
     pub quorum: Quorum,
     /// Number of consecutive failures after which a region is `down`.
     pub fail_after: u32,
@@ -230,14 +230,14 @@ impl Policy {
 }
 
 /// Deserialises a trimmed string, treating an empty string as `None`.
-fn optional_line<'de, D: Deserializer<'de>>(deserializer: D) -> Result<Option<String>, D::Error> {
+fn deserialize_non_empty<'de, D: Deserializer<'de>>(deserializer: D) -> Result<Option<String>, D::Error> {
     let line: Option<String> = trimmed(deserializer)?;
     Ok(line.filter(|line| !line.is_empty()))
 }
 
-fn quorum<'de, D: Deserializer<'de>>(deserializer: D) -> Result<Quorum, D::Error> {
-    const RULE: &str = "must be `any`, `majority`, `all` or a number of regions, such as 2";
-    Quorum::deserialize(deserializer).map_err(|_| D::Error::custom(RULE))
+fn deserialize_quorum<'de, D: Deserializer<'de>>(deserializer: D) -> Result<Quorum, D::Error> {
+    const ERROR_MESSAGE: &str = "must be `any`, `majority`, `all` or a number of regions, such as 2";
+    Quorum::deserialize(deserializer).map_err(|_| D::Error::custom(ERROR_MESSAGE))
 }
 
 /// Flap detection, which treats a repeatedly recurring failure as a single incident.
@@ -273,13 +273,13 @@ impl Quorum {
     ///
     /// The result is at least 1. A fixed count is not capped, so it may exceed `regions`.
     pub fn votes(self, regions: u32) -> u32 {
-        let wanted = match self {
+        let required = match self {
             Self::Any => 1,
             Self::Majority => regions / 2 + 1,
             Self::All => regions,
             Self::Count(count) => count,
         };
-        wanted.max(1)
+        required.max(1)
     }
 }
 
@@ -293,7 +293,7 @@ impl MonitorSpec {
             target: target.to_owned(),
             interval: default_interval(),
             timeout: None,
-            regions: every_region(),
+            regions: default_regions(),
             http: Default::default(),
             tcp: Default::default(),
             icmp: Default::default(),
@@ -343,10 +343,10 @@ impl MonitorSpec {
     /// Validates the specification and appends any errors to the deserialisation errors in
     /// `problems`. Errors involving fields that failed to deserialise are omitted.
     pub fn check_with(&self, problems: Vec<FieldProblem>) -> Vec<FieldProblem> {
-        let broken = self.check();
-        let rests_on_known = |problem: &FieldProblem| !check::rests_on(&problem.field, &problems);
-        let broken = broken.into_iter().filter(rests_on_known).collect();
-        json::joined(problems, broken)
+        let errors = self.check();
+        let is_independent = |problem: &FieldProblem| !check::depends_on_invalid_field(&problem.field, &problems);
+        let errors = errors.into_iter().filter(is_independent).collect();
+        json::merge_problems(problems, errors)
     }
 
     /// Returns the configured timeout, or the default if none is set.
@@ -355,11 +355,14 @@ impl MonitorSpec {
     }
 
     /// Returns the maximum duration of a check, including token requests and flow clean-up.
-    pub fn longest_check(&self) -> Duration {
-        let cleans_up = self.flow.steps.iter().any(|step| step.cleanup);
-        let has_extra = cleans_up || self.oauth2_clients().next().is_some();
-        self.timeout().0 + if has_extra { EXTRA_TIME } else { Duration::ZERO }
+    pub fn max_check_duration(&self) -> Duration {
+        let has_cleanup = self.flow.steps.iter().any(|step| step.cleanup);
+        let needs_grace_period = has_cleanup || self.oauth2_clients().next().is_some();
+        self.timeout().0 + if needs_grace_period { CHECK_GRACE_PERIOD } else { Duration::ZERO }
     }
+
+#[deprecated(note = "renamed to `max_check_duration`")]
+pub fn longest_check(&self) -> Duration { self.max_check_duration() }
 
     /// Returns the credentials used by the monitor and its flow steps.
     pub fn credentials(&self) -> impl Iterator<Item = &Auth> {
@@ -380,40 +383,49 @@ impl MonitorSpec {
     }
 
     /// Returns `true` if certificate verification is enabled.
-    pub fn verifies(&self) -> bool {
+    pub fn verifies_certificates(&self) -> bool {
         self.http.verify && self.tls.verify
     }
+
+#[deprecated(note = "renamed to `verifies_certificates`")]
+pub fn verifies(&self) -> bool { self.verifies_certificates() }
 
     /// Returns the maximum age of a region's latest result before the region is considered to have
     /// no data.
     pub fn stale_after(&self) -> Span {
-        self.policy.stale_after.unwrap_or_else(|| Span(self.interval.0 * 3).max(STALE_AFTER_MIN))
+        self.policy.stale_after.unwrap_or_else(|| Span(self.interval.0 * 3).max(MIN_STALE_AFTER))
     }
 
     /// Returns `true` if `other` has the same kind and target, so any region that can check one can
     /// check both.
-    pub fn has_target_of(&self, other: &Self) -> bool {
+    pub fn has_same_target(&self, other: &Self) -> bool {
         (self.kind, &self.target) == (other.kind, &other.target)
     }
 
+#[deprecated(note = "renamed to `has_same_target`")]
+pub fn has_target_of(&self, other: &Self) -> bool { self.has_same_target(other) }
+
     /// Returns `true` if the monitor runs in all regions.
-    pub fn every_region(&self) -> bool {
+    pub fn runs_in_all_regions(&self) -> bool {
         self.regions.iter().any(|region| region == "*")
     }
+
+#[deprecated(note = "renamed to `runs_in_all_regions`")]
+pub fn every_region(&self) -> bool { self.runs_in_all_regions() }
 }
 
 const DEFAULT_TIMEOUT: Span = Span::from_secs(10);
-const STALE_AFTER_MIN: Span = Span::from_secs(90);
+const MIN_STALE_AFTER: Span = Span::from_secs(90);
 
 fn default_interval() -> Span {
     Span::from_secs(60)
 }
 
-fn every_region() -> Vec<String> {
+fn default_regions() -> Vec<String> {
     vec!["*".to_owned()]
 }
 
-fn yes() -> bool {
+fn default_enabled() -> bool {
     true
 }
 
@@ -437,3 +449,7 @@ impl Default for Flap {
         Self { changes: 4, within: Span::from_secs(1_800), settle: Span::from_secs(600) }
     }
 }
+
+// Aliases that keep code written for earlier releases compiling.
+#[doc(hidden)]
+pub use self::{to_agent_json as for_agents};

@@ -10,71 +10,74 @@ use crate::expression::Expression;
 use crate::schema::checks_formats;
 use std::collections::BTreeSet;
 
-const SHARE: &str = "certificate:share";
-const SERVICES: &str = "dns:services";
-const DIGEST: &str = "http:digest";
-const FACTS: &str = "assert:facts-2";
-const BODY_HASH: &str = "http:body-hash";
-const NODE: &str = "http:node-header";
-const WITHIN: &str = "http:redirects-within";
-const EACH: &str = "network:each-address";
-const METADATA: &str = "grpc:metadata";
+const CAP_CERTIFICATE_PERCENTAGE: &str = "certificate:share";
+const CAP_DNS_SERVICE_RECORDS: &str = "dns:services";
+const CAP_DIGEST_AUTH: &str = "http:digest";
+const CAP_FACTS_V2: &str = "assert:facts-2";
+const CAP_BODY_HASH: &str = "http:body-hash";
+const CAP_NODE_HEADER: &str = "http:node-header";
+const CAP_REDIRECTS_WITHIN: &str = "http:redirects-within";
+const CAP_EACH_ADDRESS: &str = "network:each-address";
+const CAP_GRPC_METADATA: &str = "grpc:metadata";
 /// Covers OAuth 2.0 tokens, request signing, schemas, measurements, placeholders, and the related
 /// flow and expression features.
-const APIS: &str = "apis:1";
+const CAP_APIS_V1: &str = "apis:1";
 /// Covers GraphQL, streaming, large bodies, schema formats, time to first byte, `warn.headers`, and
 /// links and schemas in flows.
-const CONTRACTS: &str = "apis:2";
+const CAP_APIS_V2: &str = "apis:2";
 
 /// All feature capabilities. Agents of the current version support every one.
 pub const FEATURES: [&str; 11] =
-    [APIS, CONTRACTS, FACTS, SHARE, SERVICES, DIGEST, BODY_HASH, NODE, EACH, METADATA, WITHIN];
+    [CAP_APIS_V1, CAP_APIS_V2, CAP_FACTS_V2, CAP_CERTIFICATE_PERCENTAGE, CAP_DNS_SERVICE_RECORDS, CAP_DIGEST_AUTH, CAP_BODY_HASH, CAP_NODE_HEADER, CAP_EACH_ADDRESS, CAP_GRPC_METADATA, CAP_REDIRECTS_WITHIN];
 
 impl MonitorSpec {
     /// Returns the subset of [`FEATURES`] that an agent needs to run this monitor.
-    pub fn needs(&self) -> BTreeSet<&'static str> {
+    pub fn required_capabilities(&self) -> BTreeSet<&'static str> {
         let (expect, warn) = (&self.expect, &self.warn);
-        let shares = expect.certificate_share.or(expect.chain_share);
-        let shares = shares.or(warn.certificate_share).or(warn.chain_share).is_some();
-        let services =
+        let expected_percentage = expect.certificate_share.or(expect.chain_share);
+        let uses_percentages = expected_percentage.or(warn.certificate_share).or(warn.chain_share).is_some();
+        let uses_service_records =
             matches!(self.dns.record, RecordType::Https | RecordType::Svcb | RecordType::Tlsa);
-        let digest = matches!(self.http.auth, Some(Auth::Digest(_)));
-        let newer = |source: &String| {
-            Expression::parse(source, self.kind).is_ok_and(|it| it.newer().next().is_some())
+        let uses_digest_auth = matches!(self.http.auth, Some(Auth::Digest(_)));
+        let has_newer_variables = |source: &String| {
+            Expression::parse(source, self.kind).is_ok_and(|expression| expression.newer_variables().next().is_some())
         };
-        let facts = self.assert.iter().any(newer);
-        let hash = self.agree.contains(&Aspect::Body);
+        let uses_newer_facts = self.assert.iter().any(has_newer_variables);
+        let compares_bodies = self.agree.contains(&Aspect::Body);
 
-        [(SHARE, shares), (SERVICES, services), (DIGEST, digest), (FACTS, facts), (BODY_HASH, hash)]
+        [(CAP_CERTIFICATE_PERCENTAGE, uses_percentages), (CAP_DNS_SERVICE_RECORDS, uses_service_records), (CAP_DIGEST_AUTH, uses_digest_auth), (CAP_FACTS_V2, uses_newer_facts), (CAP_BODY_HASH, compares_bodies)]
             .into_iter()
-            .chain([(NODE, self.http.node_header.is_some()), (EACH, self.network.each_address)])
-            .chain([(METADATA, !self.grpc.metadata.is_empty()), (APIS, self.needs_apis())])
+            .chain([(CAP_NODE_HEADER, self.http.node_header.is_some()), (CAP_EACH_ADDRESS, self.network.each_address)])
+            .chain([(CAP_GRPC_METADATA, !self.grpc.metadata.is_empty()), (CAP_APIS_V1, self.requires_apis_v1())])
             .chain([
-                (WITHIN, self.http.redirects_within.is_some()),
-                (CONTRACTS, self.needs_contracts()),
+                (CAP_REDIRECTS_WITHIN, self.http.redirects_within.is_some()),
+                (CAP_APIS_V2, self.requires_apis_v2()),
             ])
-            .filter_map(|(word, needed)| needed.then_some(word))
+            .filter_map(|(capability, needed)| needed.then_some(capability))
             .collect()
     }
 
-    fn needs_apis(&self) -> bool {
-        let is_new_auth = |auth: &Auth| matches!(auth, Auth::Oauth2(_) | Auth::AwsSigv4(_));
-        let is_shared = match self.kind {
+#[deprecated(note = "renamed to `required_capabilities`")]
+pub fn needs(&self) -> BTreeSet<&'static str> { self.required_capabilities() }
+
+    fn requires_apis_v1(&self) -> bool {
+        let is_oauth2_or_sigv4 = |auth: &Auth| matches!(auth, Auth::Oauth2(_) | Auth::AwsSigv4(_));
+        let uses_shared_options = match self.kind {
             Kind::Http => !self.tls.verify,
             _ => self.http != HttpOptions::default(),
         };
 
-        is_shared
-            || self.credentials().any(is_new_auth)
+        uses_shared_options
+            || self.credentials().any(is_oauth2_or_sigv4)
             || self.http.placeholders
             || self.expect.schema.is_some()
             || self.warn.schema.is_some()
             || !self.measure.is_empty()
-            || self.assert.iter().any(|source| needs_apis(source, self.kind))
-            || self.flow_needs_apis()
+            || self.assert.iter().any(|source| expression_requires_apis_v1(source, self.kind))
+            || self.flow_requires_apis_v1()
     }
 
-    fn needs_contracts(&self) -> bool {
+    fn requires_apis_v2(&self) -> bool {
         self.http.graphql.is_some()
             || self.measures_first_byte()
             || self.http.takes_large_body()
@@ -82,24 +85,24 @@ impl MonitorSpec {
                 && self.http.body_limit != HttpOptions::default().body_limit)
             || !self.warn.headers.is_empty()
             || self.schemas().any(|(_, schema)| checks_formats(schema))
-            || self.flow.steps.iter().any(|it| it.link().is_some() || it.warn.schema.is_some())
+            || self.flow.steps.iter().any(|step| step.link().is_some() || step.warn.schema.is_some())
     }
 
-    fn flow_needs_apis(&self) -> bool {
-        let mut taken = BTreeSet::new();
+    fn flow_requires_apis_v1(&self) -> bool {
+        let mut captured = BTreeSet::new();
         self.flow.steps.iter().any(|step| {
-            let has_built_in = step.placeholders().any(|name| !taken.contains(name));
-            taken.extend(step.take.keys().map(String::as_str));
+            let has_built_in = step.placeholders().any(|name| !captured.contains(name));
+            captured.extend(step.take.keys().map(String::as_str));
             has_built_in
                 || step.url.is_some()
                 || step.auth.is_some()
                 || step.until.is_some()
                 || step.cleanup
-                || step.assert.iter().chain(step.take.values()).any(|it| needs_apis(it, Kind::Http))
+                || step.assert.iter().chain(step.take.values()).any(|source| expression_requires_apis_v1(source, Kind::Http))
         })
     }
 }
 
-fn needs_apis(source: &str, kind: Kind) -> bool {
-    Expression::parse_value(source, kind).is_ok_and(|it| it.needs_apis())
+fn expression_requires_apis_v1(source: &str, kind: Kind) -> bool {
+    Expression::parse_value(source, kind).is_ok_and(|expression| expression.requires_apis_capability())
 }

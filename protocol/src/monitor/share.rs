@@ -9,27 +9,28 @@ use std::fmt;
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 #[cfg_attr(feature = "openapi", derive(utoipa::ToSchema))]
 #[cfg_attr(feature = "openapi", schema(value_type = String, pattern = "^[0-9]{1,2}%$", example = "25%"))]
-pub struct Share(pub u8);
+#[cfg_attr(feature = "openapi", schema(as = Share))]
+pub struct Percentage(pub u8);
 
-const RULE: &str = "must be a share of the certificate's lifetime, such as \"25%\"";
+const ERROR_MESSAGE: &str = "must be a share of the certificate's lifetime, such as \"25%\"";
 
-impl fmt::Display for Share {
+impl fmt::Display for Percentage {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         write!(f, "{}%", self.0)
     }
 }
 
-impl Serialize for Share {
+impl Serialize for Percentage {
     fn serialize<S: Serializer>(&self, serializer: S) -> Result<S::Ok, S::Error> {
         serializer.collect_str(self)
     }
 }
 
-impl<'de> Deserialize<'de> for Share {
+impl<'de> Deserialize<'de> for Percentage {
     fn deserialize<D: Deserializer<'de>>(deserializer: D) -> Result<Self, D::Error> {
-        let text = String::deserialize(deserializer).map_err(|_| D::Error::custom(RULE))?;
-        let share = text.trim().strip_suffix('%').and_then(|share| share.trim().parse().ok());
-        share.map(Self).ok_or_else(|| D::Error::custom(RULE))
+        let text = String::deserialize(deserializer).map_err(|_| D::Error::custom(ERROR_MESSAGE))?;
+        let percent = text.trim().strip_suffix('%').and_then(|percent| percent.trim().parse().ok());
+        percent.map(Self).ok_or_else(|| D::Error::custom(ERROR_MESSAGE))
     }
 }
 
@@ -37,30 +38,34 @@ impl<'de> Deserialize<'de> for Share {
 ///
 /// Released clients expect `*_days` to be a number, so a percentage given there is moved to the
 /// counterpart.
-const FIELDS: [(&str, &str); 2] =
+const EXPIRY_FIELD_PAIRS: [(&str, &str); 2] =
     [("certificate_days", "certificate_share"), ("chain_days", "chain_share")];
 
 /// Moves percentages from `*_days` fields to the corresponding `*_share` fields.
-pub(super) fn sort_shares(document: &mut Document) {
+pub(super) fn move_percentages(document: &mut Document) {
     for section in ["expect", "warn"] {
-        for (days, share) in FIELDS {
-            document.move_text(section, (days, share), |text| text.trim_end().ends_with('%'));
+        for (days_field, percentage_field) in EXPIRY_FIELD_PAIRS {
+            document.move_text(section, (days_field, percentage_field), |text| text.trim_end().ends_with('%'));
         }
     }
 }
+
+// Aliases that keep code written for earlier releases compiling.
+#[doc(hidden)]
+pub use self::{Percentage as Share};
 
 #[cfg(test)]
 mod tests {
     use super::*;
 
     #[test]
-    fn a_share_has_a_percent_sign() {
+    fn percentage_requires_percent_sign() {
         for json in [r#""25%""#, r#"" 25 % ""#] {
-            let share = serde_json::from_str::<Share>(json).expect(json);
-            assert_eq!(serde_json::to_string(&share).expect("JSON"), r#""25%""#);
+            let percentage = serde_json::from_str::<Percentage>(json).expect(json);
+            assert_eq!(serde_json::to_string(&percentage).expect("JSON"), r#""25%""#);
         }
         for json in ["25", r#""25""#, r#""%""#, r#""256%""#, "null"] {
-            let error = serde_json::from_str::<Share>(json).expect_err(json).to_string();
+            let error = serde_json::from_str::<Percentage>(json).expect_err(json).to_string();
             assert!(error.starts_with("must be a share"), "{json}: {error}");
         }
     }

@@ -18,7 +18,7 @@ impl StatusRange {
     }
 }
 
-const RULE: &str = "must be a status such as 204, a range such as 200-299, or 2xx, within 100-599";
+const ERROR_MESSAGE: &str = "must be a status such as 204, a range such as 200-299, or 2xx, within 100-599";
 
 impl std::str::FromStr for StatusRange {
     type Err = &'static str;
@@ -27,23 +27,23 @@ impl std::str::FromStr for StatusRange {
         let text = text.trim().to_ascii_lowercase();
         if let Some(class) = text.strip_suffix("xx") {
             let class: u16 =
-                class.parse().ok().filter(|class| (1..=5).contains(class)).ok_or(RULE)?;
+                class.parse().ok().filter(|class| (1..=5).contains(class)).ok_or(ERROR_MESSAGE)?;
             return Ok(Self { first: class * 100, last: class * 100 + 99 });
         }
 
         let (first, last) = text.split_once('-').unwrap_or((&text, &text));
-        let code = |digits: &str| match digits.trim() {
-            digits if digits.len() == 3 => digits.parse::<u16>().ok().filter(is_status),
+        let parse_code = |digits: &str| match digits.trim() {
+            digits if digits.len() == 3 => digits.parse::<u16>().ok().filter(is_valid_status),
             _ => None,
         };
-        match (code(first), code(last)) {
+        match (parse_code(first), parse_code(last)) {
             (Some(first), Some(last)) if first <= last => Ok(Self { first, last }),
-            _ => Err(RULE),
+            _ => Err(ERROR_MESSAGE),
         }
     }
 }
 
-fn is_status(code: &u16) -> bool {
+fn is_valid_status(code: &u16) -> bool {
     (100..=599).contains(code)
 }
 
@@ -65,20 +65,20 @@ impl Serialize for StatusRange {
 
 impl<'de> Deserialize<'de> for StatusRange {
     fn deserialize<D: Deserializer<'de>>(deserializer: D) -> Result<Self, D::Error> {
-        deserializer.deserialize_any(One)
+        deserializer.deserialize_any(RangeVisitor)
     }
 }
 
 /// Deserialises one or more status ranges, such as `200`, `"2xx, 404"` or `[200, "300-399"]`.
-pub(crate) fn ranges<'de, D: Deserializer<'de>>(
+pub(crate) fn deserialize_ranges<'de, D: Deserializer<'de>>(
     deserializer: D,
 ) -> Result<Vec<StatusRange>, D::Error> {
-    deserializer.deserialize_any(Several)
+    deserializer.deserialize_any(RangeListVisitor)
 }
 
-struct One;
+struct RangeVisitor;
 
-impl Visitor<'_> for One {
+impl Visitor<'_> for RangeVisitor {
     type Value = StatusRange;
 
     fn expecting(&self, f: &mut std::fmt::Formatter<'_>) -> std::fmt::Result {
@@ -86,8 +86,8 @@ impl Visitor<'_> for One {
     }
 
     fn visit_u64<E: de::Error>(self, code: u64) -> Result<StatusRange, E> {
-        let code = u16::try_from(code).ok().filter(is_status);
-        code.map(|code| StatusRange { first: code, last: code }).ok_or_else(|| E::custom(RULE))
+        let code = u16::try_from(code).ok().filter(is_valid_status);
+        code.map(|code| StatusRange { first: code, last: code }).ok_or_else(|| E::custom(ERROR_MESSAGE))
     }
 
     fn visit_str<E: de::Error>(self, text: &str) -> Result<StatusRange, E> {
@@ -95,9 +95,9 @@ impl Visitor<'_> for One {
     }
 }
 
-struct Several;
+struct RangeListVisitor;
 
-impl<'de> Visitor<'de> for Several {
+impl<'de> Visitor<'de> for RangeListVisitor {
     type Value = Vec<StatusRange>;
 
     fn expecting(&self, f: &mut std::fmt::Formatter<'_>) -> std::fmt::Result {
@@ -105,11 +105,11 @@ impl<'de> Visitor<'de> for Several {
     }
 
     fn visit_u64<E: de::Error>(self, code: u64) -> Result<Self::Value, E> {
-        One.visit_u64(code).map(|range| vec![range])
+        RangeVisitor.visit_u64(code).map(|range| vec![range])
     }
 
     fn visit_str<E: de::Error>(self, text: &str) -> Result<Self::Value, E> {
-        text.split(',').map(|range| One.visit_str(range)).collect()
+        text.split(',').map(|range| RangeVisitor.visit_str(range)).collect()
     }
 
     fn visit_seq<A: SeqAccess<'de>>(self, items: A) -> Result<Self::Value, A::Error> {
@@ -122,7 +122,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn ranges_people_write() {
+    fn parses_valid_ranges_and_rejects_invalid() {
         assert_eq!("204".parse(), Ok(StatusRange { first: 204, last: 204 }));
         let range: StatusRange = "200-299".parse().expect("a range");
         assert!(range.contains(200) && range.contains(299) && !range.contains(300));

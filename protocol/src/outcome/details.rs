@@ -2,9 +2,9 @@
 //!
 //! They are transmitted and stored as encoded `wire::Details`, and returned by the API as JSON.
 
-use super::{AnswerHeader, Measurements, Reason, StepResult};
-use crate::limits::{ADDRESSES, DETAIL_ANSWERS};
-use crate::probes::{KindFacts, cut};
+use super::{ResponseHeader, Measurements, Reason, StepResult};
+use crate::limits::{MAX_ADDRESSES, MAX_STORED_DNS_ANSWERS};
+use crate::probes::{KindFacts, sanitise_detail};
 use crate::wire;
 use serde::Serialize;
 
@@ -74,7 +74,7 @@ pub struct HttpFacts {
     /// `***`.
     #[serde(skip_serializing_if = "Vec::is_empty")]
     #[cfg_attr(feature = "openapi", schema(required = false))]
-    pub headers: Vec<AnswerHeader>,
+    pub headers: Vec<ResponseHeader>,
 }
 
 /// Details of the TLS handshake. If there were several, this is the one whose certificate expires
@@ -148,27 +148,27 @@ impl Details {
     /// Converts to the wire format, truncating strings and lists to their limits.
     pub fn to_wire(&self) -> wire::Details {
         wire::Details {
-            http_version: self.http.as_ref().map(|http| cut(&http.version)).unwrap_or_default(),
+            http_version: self.http.as_ref().map(|http| sanitise_detail(&http.version)).unwrap_or_default(),
             body_sha256: self
                 .http
                 .as_ref()
-                .map(|http| bytes(&http.body_sha256))
+                .map(|http| decode_sha256(&http.body_sha256))
                 .unwrap_or_default(),
             first_byte_us: self.http.as_ref().and_then(|http| http.first_byte_us),
-            headers: AnswerHeader::to_wire(self.http.as_ref().map_or(&[], |http| &http.headers)),
+            headers: ResponseHeader::to_wire(self.http.as_ref().map_or(&[], |http| &http.headers)),
             tls: self.tls.as_ref().map(|tls| wire::TlsDetails {
-                version: cut(&tls.version),
-                cipher: cut(&tls.cipher),
-                fingerprint: bytes(&tls.fingerprint),
+                version: sanitise_detail(&tls.version),
+                cipher: sanitise_detail(&tls.cipher),
+                fingerprint: decode_sha256(&tls.fingerprint),
                 leaf_expires_s: tls.leaf_expires_s,
                 lifetime_s: tls.lifetime_s,
                 chain_expires_s: tls.chain_expires_s,
-                subject: cut(&tls.subject),
-                issuer: cut(&tls.issuer),
+                subject: sanitise_detail(&tls.subject),
+                issuer: sanitise_detail(&tls.issuer),
             }),
             dns: self.dns.as_ref().map(|dns| wire::DnsDetails {
-                rcode: cut(&dns.rcode),
-                answers: dns.answers.iter().take(DETAIL_ANSWERS).map(|data| cut(data)).collect(),
+                rcode: sanitise_detail(&dns.rcode),
+                answers: dns.answers.iter().take(MAX_STORED_DNS_ANSWERS).map(|data| sanitise_detail(data)).collect(),
                 ttl_s: dns.ttl_s,
                 authoritative: dns.authoritative,
                 truncated: dns.truncated,
@@ -186,7 +186,7 @@ impl Details {
             failure_json: bytes::Bytes::new(),
             measurements: self.measurements.to_wire(),
             steps: self.steps.iter().map(StepResult::to_wire).collect(),
-            failed_addresses: (self.failed_addresses.iter().take(ADDRESSES).cloned())
+            failed_addresses: (self.failed_addresses.iter().take(MAX_ADDRESSES).cloned())
                 .map(|FailedAddress { address, reason }| wire::FailedAddress { address, reason })
                 .collect(),
         }
@@ -196,25 +196,25 @@ impl Details {
     pub fn from_wire(details: &wire::Details) -> Self {
         Self {
             http: (!details.http_version.is_empty()).then(|| HttpFacts {
-                version: cut(&details.http_version),
-                body_sha256: digits(&details.body_sha256),
+                version: sanitise_detail(&details.http_version),
+                body_sha256: encode_sha256(&details.body_sha256),
                 first_byte_us: details.first_byte_us,
-                headers: AnswerHeader::from_wire(&details.headers),
+                headers: ResponseHeader::from_wire(&details.headers),
             }),
             tls: details.tls.as_ref().map(|tls| TlsFacts {
-                version: cut(&tls.version),
-                cipher: cut(&tls.cipher),
-                fingerprint: digits(&tls.fingerprint),
+                version: sanitise_detail(&tls.version),
+                cipher: sanitise_detail(&tls.cipher),
+                fingerprint: encode_sha256(&tls.fingerprint),
                 leaf_expires_s: tls.leaf_expires_s,
                 lifetime_s: tls.lifetime_s,
                 chain_expires_s: tls.chain_expires_s,
                 chain_subject: String::new(),
-                subject: cut(&tls.subject),
-                issuer: cut(&tls.issuer),
+                subject: sanitise_detail(&tls.subject),
+                issuer: sanitise_detail(&tls.issuer),
             }),
             dns: details.dns.as_ref().map(|dns| DnsFacts {
-                rcode: cut(&dns.rcode),
-                answers: dns.answers.iter().take(DETAIL_ANSWERS).map(|data| cut(data)).collect(),
+                rcode: sanitise_detail(&dns.rcode),
+                answers: dns.answers.iter().take(MAX_STORED_DNS_ANSWERS).map(|data| sanitise_detail(data)).collect(),
                 ttl_s: dns.ttl_s,
                 authoritative: dns.authoritative,
                 truncated: dns.truncated,
@@ -230,19 +230,19 @@ impl Details {
             facts: KindFacts::from_wire(&details.facts),
             measurements: Measurements::from_wire(&details.measurements),
             steps: StepResult::from_wire(&details.steps),
-            failed_addresses: (details.failed_addresses.iter().take(ADDRESSES))
-                .map(|one| FailedAddress { address: cut(&one.address), reason: cut(&one.reason) })
+            failed_addresses: (details.failed_addresses.iter().take(MAX_ADDRESSES))
+                .map(|failed| FailedAddress { address: sanitise_detail(&failed.address), reason: sanitise_detail(&failed.reason) })
                 .collect(),
         }
     }
 }
 
 /// Decodes a hex-encoded SHA-256 hash.
-fn bytes(digits: &str) -> bytes::Bytes {
+fn decode_sha256(digits: &str) -> bytes::Bytes {
     hex::decode(digits).unwrap_or_default().into()
 }
 
 /// Hex-encodes a SHA-256 hash, ignoring anything after the first 32 bytes.
-fn digits(bytes: &[u8]) -> String {
+fn encode_sha256(bytes: &[u8]) -> String {
     hex::encode(&bytes[..bytes.len().min(32)])
 }

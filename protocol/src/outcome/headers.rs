@@ -2,31 +2,32 @@
 //!
 //! The agent removes cookies and secrets beforehand (see `agent/core/src/secrets/`).
 
-use crate::limits::{ANSWER_HEADERS, ANSWER_HEADERS_BYTES};
-use crate::probes::cut;
+use crate::limits::{MAX_STORED_HEADERS, MAX_STORED_HEADER_BYTES};
+use crate::probes::sanitise_detail;
 use crate::wire;
 use serde::{Deserialize, Serialize};
 
 /// An HTTP response header.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 #[cfg_attr(feature = "openapi", derive(utoipa::ToSchema))]
-pub struct AnswerHeader {
+#[cfg_attr(feature = "openapi", schema(as = AnswerHeader))]
+pub struct ResponseHeader {
     /// The header name, in lower case.
     pub name: String,
     pub value: String,
 }
 
-impl AnswerHeader {
+impl ResponseHeader {
     /// Collects headers in order, up to the count and size limits. A header that does not fit is
     /// skipped, so that shorter headers after it are still included.
     pub fn bounded(headers: &mut dyn Iterator<Item = Self>) -> Vec<Self> {
-        let (mut kept, mut room) = (Vec::new(), ANSWER_HEADERS_BYTES);
+        let (mut kept, mut remaining_bytes) = (Vec::new(), MAX_STORED_HEADER_BYTES);
         for header in headers {
-            if kept.len() == ANSWER_HEADERS {
+            if kept.len() == MAX_STORED_HEADERS {
                 break;
             }
-            if let Some(left) = room.checked_sub(header.name.len() + header.value.len()) {
-                room = left;
+            if let Some(remaining) = remaining_bytes.checked_sub(header.name.len() + header.value.len()) {
+                remaining_bytes = remaining;
                 kept.push(header);
             }
         }
@@ -34,34 +35,38 @@ impl AnswerHeader {
     }
 
     fn new(name: &str, value: &str) -> Self {
-        Self { name: cut(name), value: cut(value) }
+        Self { name: sanitise_detail(name), value: sanitise_detail(value) }
     }
 
     /// Converts headers to the wire format, enforcing the limits.
     pub fn to_wire(headers: &[Self]) -> Vec<wire::AnswerHeader> {
-        let kept = Self::bounded(&mut headers.iter().map(|one| Self::new(&one.name, &one.value)));
+        let kept = Self::bounded(&mut headers.iter().map(|header| Self::new(&header.name, &header.value)));
         kept.into_iter().map(|Self { name, value }| wire::AnswerHeader { name, value }).collect()
     }
 
     /// Converts headers from the wire format, enforcing the limits.
     pub fn from_wire(headers: &[wire::AnswerHeader]) -> Vec<Self> {
-        Self::bounded(&mut headers.iter().map(|one| Self::new(&one.name, &one.value)))
+        Self::bounded(&mut headers.iter().map(|header| Self::new(&header.name, &header.value)))
     }
 }
+
+// Aliases that keep code written for earlier releases compiling.
+#[doc(hidden)]
+pub use self::{ResponseHeader as AnswerHeader};
 
 #[cfg(test)]
 mod tests {
     use super::*;
 
     #[test]
-    fn headers_are_cut_to_their_number_and_bytes() {
-        let short = AnswerHeader::new("via", "1.1 edge");
-        assert_eq!(AnswerHeader::to_wire(&vec![short.clone(); 100]).len(), ANSWER_HEADERS);
+    fn headers_are_limited_by_count_and_size() {
+        let short = ResponseHeader::new("via", "1.1 edge");
+        assert_eq!(ResponseHeader::to_wire(&vec![short.clone(); 100]).len(), MAX_STORED_HEADERS);
 
-        let long = AnswerHeader { name: "link".into(), value: "\u{e4}".repeat(5_000) };
-        let sent = AnswerHeader::to_wire(&[vec![long; 20], vec![short.clone()]].concat());
-        let bytes: usize = sent.iter().map(|one| one.name.len() + one.value.len()).sum();
-        assert!((ANSWER_HEADERS_BYTES / 2..=ANSWER_HEADERS_BYTES).contains(&bytes), "{bytes}");
-        assert_eq!(AnswerHeader::from_wire(&sent).last(), Some(&short));
+        let long = ResponseHeader { name: "link".into(), value: "\u{e4}".repeat(5_000) };
+        let encoded = ResponseHeader::to_wire(&[vec![long; 20], vec![short.clone()]].concat());
+        let bytes: usize = encoded.iter().map(|header| header.name.len() + header.value.len()).sum();
+        assert!((MAX_STORED_HEADER_BYTES / 2..=MAX_STORED_HEADER_BYTES).contains(&bytes), "{bytes}");
+        assert_eq!(ResponseHeader::from_wire(&encoded).last(), Some(&short));
     }
 }

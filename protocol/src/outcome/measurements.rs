@@ -1,6 +1,6 @@
 //! Numeric values extracted from a response by a monitor's `measure` expressions.
 
-use crate::limits::{MEASUREMENTS, NAME_BYTES};
+use crate::limits::{MAX_MEASUREMENTS, MAX_NAME_BYTES};
 use crate::wire;
 use serde::Serialize;
 use std::collections::BTreeMap;
@@ -17,8 +17,8 @@ impl Measurements {
     /// Collects measurements, dropping any that are not finite or exceed the name length or count
     /// limits.
     pub fn new(numbers: impl IntoIterator<Item = (String, f64)>) -> Self {
-        let fits = |(name, value): &(String, f64)| name.len() <= NAME_BYTES && value.is_finite();
-        Self(numbers.into_iter().filter(fits).take(MEASUREMENTS).collect())
+        let is_valid = |(name, value): &(String, f64)| name.len() <= MAX_NAME_BYTES && value.is_finite();
+        Self(numbers.into_iter().filter(is_valid).take(MAX_MEASUREMENTS).collect())
     }
 
     pub fn is_empty(&self) -> bool {
@@ -30,14 +30,14 @@ impl Measurements {
     }
 
     pub(super) fn to_wire(&self) -> Vec<wire::Measurement> {
-        let sent = |(name, value): (&str, f64)| wire::Measurement {
+        let encode = |(name, value): (&str, f64)| wire::Measurement {
             name: name.to_owned(),
             value: value.to_bits(),
         };
-        self.iter().map(sent).collect()
+        self.iter().map(encode).collect()
     }
 
-    pub fn from_wire(sent: &[wire::Measurement]) -> Self {
-        Self::new(sent.iter().map(|one| (one.name.clone(), f64::from_bits(one.value))))
+    pub fn from_wire(measurements: &[wire::Measurement]) -> Self {
+        Self::new(measurements.iter().map(|measurement| (measurement.name.clone(), f64::from_bits(measurement.value))))
     }
 }

@@ -3,9 +3,9 @@
 
 use crate::failure::FailureMessage;
 
-const MARK: &str = "; answered by ";
+const NODE_PREFIX: &str = "; answered by ";
 /// Maximum length of a node name. Longer names are truncated.
-const NODE_BYTES: usize = 80;
+const MAX_NODE_BYTES: usize = 80;
 
 /// Appends the node name to `message`, as in `answered 502, expected 200-299; answered by web-3`.
 pub fn with_node(message: &str, node: &str) -> String {
@@ -15,19 +15,19 @@ pub fn with_node(message: &str, node: &str) -> String {
 /// Converts a header value to a printable server name of limited length.
 pub(crate) fn node_name(node: &str) -> String {
     let node: String = node.trim().chars().filter(|c| !c.is_control()).collect();
-    shortened(&node, NODE_BYTES)
+    truncate_with_ellipsis(&node, MAX_NODE_BYTES)
 }
 
 pub(crate) fn node_suffix(node: &str) -> String {
-    format!("{MARK}{node}")
+    format!("{NODE_PREFIX}{node}")
 }
 
 /// Truncates `text` to `max_bytes`. The trailing ellipsis lets redaction recognise a secret that
 /// was cut short.
-pub(crate) fn shortened(text: &str, bytes: usize) -> String {
-    match text.len() <= bytes {
+pub(crate) fn truncate_with_ellipsis(text: &str, max_bytes: usize) -> String {
+    match text.len() <= max_bytes {
         true => text.to_owned(),
-        false => format!("{}…", &text[..text.floor_char_boundary(bytes - '…'.len_utf8())]),
+        false => format!("{}…", &text[..text.floor_char_boundary(max_bytes - '…'.len_utf8())]),
     }
 }
 
@@ -35,14 +35,14 @@ pub(crate) fn shortened(text: &str, bytes: usize) -> String {
 mod tests {
     use super::*;
     use crate::legacy::node_of;
-    use crate::limits::MESSAGE_BYTES;
+    use crate::limits::MAX_MESSAGE_BYTES;
 
     #[test]
-    fn node_survives_a_long_message() {
-        let message = with_node(&"é".repeat(MESSAGE_BYTES), " web-3\n");
-        assert!(message.len() <= MESSAGE_BYTES);
+    fn node_name_survives_message_truncation() {
+        let message = with_node(&"é".repeat(MAX_MESSAGE_BYTES), " web-3\n");
+        assert!(message.len() <= MAX_MESSAGE_BYTES);
         assert_eq!(node_of(&message), Some("web-3"));
-        assert_eq!(node_of(&with_node("x", &"n".repeat(500))).map(str::len), Some(NODE_BYTES));
+        assert_eq!(node_of(&with_node("x", &"n".repeat(500))).map(str::len), Some(MAX_NODE_BYTES));
         assert_eq!(node_of("answered 502, expected 200"), None);
     }
 }

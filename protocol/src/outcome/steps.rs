@@ -1,7 +1,7 @@
 //! Per-step results of a flow check.
 
-use crate::probes::cut;
-use crate::probes::flow::STEPS;
+use crate::probes::sanitise_detail;
+use crate::probes::flow::MAX_FLOW_STEPS;
 use crate::wire;
 use serde::Serialize;
 
@@ -19,18 +19,18 @@ pub struct StepResult {
 impl StepResult {
     pub(super) fn to_wire(&self) -> wire::StepResult {
         wire::StepResult {
-            name: cut(&self.name),
+            name: sanitise_detail(&self.name),
             duration_ms: self.duration_ms,
             failed: self.failed,
         }
     }
 
     pub(super) fn from_wire(steps: &[wire::StepResult]) -> Vec<Self> {
-        let read = |step: &wire::StepResult| Self {
-            name: cut(&step.name),
+        let decode = |step: &wire::StepResult| Self {
+            name: sanitise_detail(&step.name),
             duration_ms: step.duration_ms,
             failed: step.failed,
         };
-        steps.iter().take(STEPS).map(read).collect()
+        steps.iter().take(MAX_FLOW_STEPS).map(decode).collect()
     }
 }

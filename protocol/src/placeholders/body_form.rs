@@ -1,38 +1,41 @@
 //! Escapes placeholder values for use in a request body.
 
-use super::pieces;
+use super::split_template;
 use crate::monitor::HttpOptions;
 use url::form_urlencoded::byte_serialize;
 
 /// The format of a request body.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
-pub enum BodyForm {
+pub enum BodyFormat {
     Json,
     UrlEncoded,
     Xml,
     Text,
 }
 
-impl BodyForm {
+impl BodyFormat {
     /// Detects the format from the request's `Content-Type`, falling back to the first character of
     /// the body.
-    pub fn of(request: &HttpOptions) -> Self {
-        let declared =
+    pub fn detect(request: &HttpOptions) -> Self {
+        let header =
             request.headers.iter().find(|(name, _)| name.eq_ignore_ascii_case("content-type"));
-        let declared = declared.map(|(_, value)| value.to_ascii_lowercase()).unwrap_or_default();
-        let media_type = declared.split(';').next().unwrap_or_default().trim();
+        let content_type = header.map(|(_, value)| value.to_ascii_lowercase()).unwrap_or_default();
+        let media_type = content_type.split(';').next().unwrap_or_default().trim();
         let body = request.body.as_deref().unwrap_or_default().trim();
 
         // A body that is only a placeholder forwards a complete document, so it must not be form-
         // or XML-escaped.
-        let has_text = pieces(body).any(|(text, _)| !text.is_empty());
+        let has_literal_text = split_template(body).any(|(text, _)| !text.is_empty());
         match media_type {
-            "application/x-www-form-urlencoded" if has_text => Self::UrlEncoded,
-            _ if has_text && media_type.ends_with("xml") => Self::Xml,
+            "application/x-www-form-urlencoded" if has_literal_text => Self::UrlEncoded,
+            _ if has_literal_text && media_type.ends_with("xml") => Self::Xml,
             _ if body.starts_with(['{', '[']) => Self::Json,
             _ => Self::Text,
         }
     }
+
+#[deprecated(note = "renamed to `detect`")]
+pub fn of(request: &HttpOptions) -> Self { Self::detect(request) }
 
     /// Escapes `value` for inclusion in a body of this format.
     pub fn escape(self, value: &str) -> String {
@@ -43,30 +46,34 @@ impl BodyForm {
             }
             Self::UrlEncoded => byte_serialize(value.as_bytes()).collect(),
             Self::Xml => {
-                let marks = [
+                let entities = [
                     ('&', "&amp;"),
                     ('<', "&lt;"),
                     ('>', "&gt;"),
                     ('"', "&quot;"),
                     ('\'', "&apos;"),
                 ];
-                marks.iter().fold(value.to_owned(), |text, (mark, name)| text.replace(*mark, name))
+                entities.iter().fold(value.to_owned(), |text, (c, entity)| text.replace(*c, entity))
             }
             Self::Text => value.to_owned(),
         }
     }
 }
 
+// Aliases that keep code written for earlier releases compiling.
+#[doc(hidden)]
+pub use self::{BodyFormat as BodyForm};
+
 #[cfg(test)]
 mod tests {
     use super::*;
 
     #[test]
-    fn value_is_escaped_for_the_content_type() {
+    fn escaping_follows_content_type() {
         let escaped = |content_type: &str, body: &str| {
             let request = serde_json::json!({ "body": body,
                 "headers": { "Content-Type": content_type } });
-            BodyForm::of(&serde_json::from_value(request).expect("options")).escape("a+b&<c")
+            BodyFormat::detect(&serde_json::from_value(request).expect("options")).escape("a+b&<c")
         };
         let form = "application/x-www-form-urlencoded; charset=UTF-8";
         assert_eq!(escaped(form, "{{v}}=1"), "a%2Bb%26%3Cc");

@@ -1,14 +1,14 @@
 //! DNS monitors, which query a name server.
 
-use super::{ProbeKind, Target};
+use super::{ProbeKind, TargetFormat};
 use crate::monitor::check;
 
 pub(super) static PROBE: ProbeKind = ProbeKind {
-    target: Target::Question,
+    target: TargetFormat::LookupName,
     has_options: |spec| spec.dns != Default::default(),
-    speaks_tls: |spec| spec.dns.transport.is_encrypted(),
+    uses_tls: |spec| spec.dns.transport.is_encrypted(),
     login: None,
-    check: check::dns::check,
+    validate: check::dns::check,
     facts: &[],
     reasons: &[],
 };

@@ -1,6 +1,6 @@
 //! Domain monitors, which look up a domain's expiry date at its registry using RDAP (RFC 9082).
 
-use super::{FactInfo, FactType, ProbeKind, ReasonInfo, Target};
+use super::{FactInfo, FactType, ProbeKind, ReasonInfo, TargetFormat};
 use crate::egress::{parse_endpoint, parse_url};
 use crate::json::trimmed;
 use crate::monitor::{MonitorSpec, Problems};
@@ -9,17 +9,17 @@ use std::time::Duration;
 
 /// Minimum check interval. Registries block clients that query much more often, and expiry dates do
 /// not change within an hour.
-const INTERVAL_MIN: Duration = Duration::from_secs(3_600);
-const DAYS_MAX: u32 = 3_650;
+const MIN_INTERVAL: Duration = Duration::from_secs(3_600);
+const MAX_THRESHOLD_DAYS: u32 = 3_650;
 
 pub(super) static PROBE: ProbeKind = ProbeKind {
-    target: Target::Question,
+    target: TargetFormat::LookupName,
     has_options: |spec| spec.domain != DomainOptions::default(),
-    speaks_tls: |_| false,
+    uses_tls: |_| false,
     login: None,
-    check,
+    validate,
     facts: &[&EXPIRES, &DAYS_LEFT],
-    reasons: &[&ENDS, &NOT_REGISTERED, &SUSPENDED],
+    reasons: &[&EXPIRING, &NOT_REGISTERED, &SUSPENDED],
 };
 
 pub static EXPIRES: FactInfo = FactInfo {
@@ -32,7 +32,7 @@ pub static DAYS_LEFT: FactInfo = FactInfo {
     value: FactType::Number,
     about: "Whole days until the registration ends.",
 };
-pub static ENDS: ReasonInfo =
+pub static EXPIRING: ReasonInfo =
     ReasonInfo { word: "domain_ends", meaning: "its registration ends soon, or has ended" };
 pub static NOT_REGISTERED: ReasonInfo =
     ReasonInfo { word: "domain_not_registered", meaning: "nobody has registered it" };
@@ -60,14 +60,14 @@ impl Default for DomainOptions {
     }
 }
 
-fn check(spec: &MonitorSpec, found: &mut Problems) {
-    let host = parse_endpoint(&spec.target).ok().filter(|host| host.port.is_none());
+fn check(spec: &MonitorSpec, problems: &mut Problems) {
+    let endpoint = parse_endpoint(&spec.target).ok().filter(|endpoint| endpoint.port.is_none());
     let is_domain =
-        host.is_some_and(|host| host.url.domain().is_some_and(|name| name.contains('.')));
-    found.unless(is_domain, "target", "must be a domain, such as example.com");
+        endpoint.is_some_and(|endpoint| endpoint.url.domain().is_some_and(|name| name.contains('.')));
+    problems.require(is_domain, "target", "must be a domain, such as example.com");
 
-    found.unless(
-        spec.interval.0 >= INTERVAL_MIN,
+    problems.require(
+        spec.interval.0 >= MIN_INTERVAL,
         "interval",
         "must be at least 1h when kind is domain: registries block clients that ask more often",
     );
@@ -76,9 +76,13 @@ fn check(spec: &MonitorSpec, found: &mut Problems) {
         ("domain.expect_days", spec.domain.expect_days),
         ("domain.warn_days", spec.domain.warn_days),
     ] {
-        found.unless(days <= DAYS_MAX, field, "must be at most 3650");
+        problems.require(days <= MAX_THRESHOLD_DAYS, field, "must be at most 3650");
     }
-    if let Some(Err(rule)) = spec.domain.server.as_deref().map(parse_url) {
-        found.unless(false, "domain.server", rule.to_string());
+    if let Some(Err(error)) = spec.domain.server.as_deref().map(parse_url) {
+        problems.require(false, "domain.server", error.to_string());
     }
 }
+
+// Aliases that keep code written for earlier releases compiling.
+#[doc(hidden)]
+pub use self::{EXPIRING as ENDS};

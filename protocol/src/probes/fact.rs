@@ -5,7 +5,7 @@
 //! mechanism.
 
 use super::Kind;
-use crate::limits::DETAIL_TEXT_BYTES;
+use crate::limits::MAX_DETAIL_TEXT_BYTES;
 use crate::wire;
 use serde::{Serialize, Serializer};
 use std::collections::BTreeMap;
@@ -40,25 +40,25 @@ pub enum FactValue {
 
 impl FactInfo {
     /// Returns the kind and field name under which the API exposes this fact.
-    fn place(&self) -> (&'static str, String) {
+    fn api_path(&self) -> (&'static str, String) {
         let (kind, field) = self.name.split_once('.').unwrap_or((self.name, ""));
-        let unit = if self.value == FactType::Micros { "_us" } else { "" };
-        (kind, format!("{field}{unit}"))
+        let suffix = if self.value == FactType::Micros { "_us" } else { "" };
+        (kind, format!("{field}{suffix}"))
     }
 
     /// Returns `true` if checks of `kind` report this fact.
-    pub(crate) fn is_of(&self, kind: Kind) -> bool {
+    pub(crate) fn is_available_for(&self, kind: Kind) -> bool {
         kind.info().facts.contains(&self)
     }
 
     /// Decodes a value from the wire, truncating long strings. Returns `None` if it has the wrong
     /// type.
-    fn read(&self, sent: &wire::Fact) -> Option<FactValue> {
-        match (self.value, sent.value.as_ref()?) {
+    fn decode_value(&self, encoded: &wire::Fact) -> Option<FactValue> {
+        match (self.value, encoded.value.as_ref()?) {
             (FactType::Number | FactType::Micros, wire::fact::Value::Number(number)) => {
                 Some(FactValue::Number(*number))
             }
-            (FactType::Text, wire::fact::Value::Text(text)) => Some(FactValue::Text(cut(text))),
+            (FactType::Text, wire::fact::Value::Text(text)) => Some(FactValue::Text(sanitise_detail(text))),
             _ => None,
         }
     }
@@ -89,24 +89,24 @@ impl KindFacts {
 
     /// Converts to the wire format, truncating long strings.
     pub(crate) fn to_wire(&self) -> Vec<wire::Fact> {
-        let sent = |(fact, value): &(&FactInfo, FactValue)| wire::Fact {
+        let encode = |(fact, value): &(&FactInfo, FactValue)| wire::Fact {
             name: fact.name.to_owned(),
             value: Some(match value {
                 FactValue::Number(number) => wire::fact::Value::Number(*number),
-                FactValue::Text(text) => wire::fact::Value::Text(cut(text)),
+                FactValue::Text(text) => wire::fact::Value::Text(sanitise_detail(text)),
             }),
         };
-        self.0.iter().map(sent).collect()
+        self.0.iter().map(encode).collect()
     }
 
     /// Converts from the wire format, ignoring unknown facts.
-    pub(crate) fn from_wire(sent: &[wire::Fact]) -> Self {
-        if sent.is_empty() {
+    pub(crate) fn from_wire(wire_facts: &[wire::Fact]) -> Self {
+        if wire_facts.is_empty() {
             return Self::default();
         }
         let known = super::facts().filter_map(|fact| {
-            let sent = sent.iter().find(|sent| sent.name == fact.name)?;
-            Some((fact, fact.read(sent)?))
+            let encoded = wire_facts.iter().find(|encoded| encoded.name == fact.name)?;
+            Some((fact, fact.decode_value(encoded)?))
         });
         Self(known.collect())
     }
@@ -116,7 +116,7 @@ impl Serialize for KindFacts {
     fn serialize<S: Serializer>(&self, serializer: S) -> Result<S::Ok, S::Error> {
         let mut kinds: BTreeMap<&str, BTreeMap<String, &FactValue>> = BTreeMap::new();
         for (fact, value) in &self.0 {
-            let (kind, field) = fact.place();
+            let (kind, field) = fact.api_path();
             kinds.entry(kind).or_default().insert(field, value);
         }
         kinds.serialize(serializer)
@@ -125,8 +125,8 @@ impl Serialize for KindFacts {
 
 /// Truncates `text` to the detail length limit at a character boundary, and strips control
 /// characters.
-pub(crate) fn cut(text: &str) -> String {
-    let end = text.floor_char_boundary(DETAIL_TEXT_BYTES);
+pub(crate) fn sanitise_detail(text: &str) -> String {
+    let end = text.floor_char_boundary(MAX_DETAIL_TEXT_BYTES);
     text[..end].chars().filter(|c| !c.is_control()).collect()
 }
 
@@ -143,12 +143,12 @@ mod schema {
             for kind in Kind::ALL.into_iter().filter(|kind| !kind.info().facts.is_empty()) {
                 let mut facts = ObjectBuilder::new().schema_type(Type::Object);
                 for fact in kind.info().facts {
-                    let of_type = match fact.value {
+                    let schema_type = match fact.value {
                         FactType::Number | FactType::Micros => Type::Integer,
                         FactType::Text => Type::String,
                     };
-                    let field = ObjectBuilder::new().schema_type(of_type);
-                    facts = facts.property(fact.place().1, field.description(Some(fact.about)));
+                    let field = ObjectBuilder::new().schema_type(schema_type);
+                    facts = facts.property(fact.api_path().1, field.description(Some(fact.about)));
                 }
                 kinds = kinds.property(kind.as_str(), facts);
             }

@@ -1,23 +1,23 @@
 //! gRPC monitors, which use the standard health checking protocol (`grpc.health.v1`).
 
-use super::{Port, ProbeKind, ReasonInfo, Target};
-use crate::limits::{HEADERS, SEND_BYTES};
+use super::{PortRequirement, ProbeKind, ReasonInfo, TargetFormat};
+use crate::limits::{MAX_HEADERS, MAX_SEND_BYTES};
 use crate::monitor::{MonitorSpec, Problems};
 use serde::{Deserialize, Serialize};
 use std::collections::BTreeMap;
 
 /// Maximum length of a service name, chosen so that the length can be encoded in a single byte.
-pub const SERVICE_BYTES: usize = 120;
+pub const MAX_SERVICE_BYTES: usize = 120;
 /// Metadata keys reserved by the protocol.
-const RESERVED: [&str; 7] =
+const RESERVED_METADATA_KEYS: [&str; 7] =
     ["connection", "content-length", "content-type", "host", "te", "transfer-encoding", "upgrade"];
 
 pub(super) static PROBE: ProbeKind = ProbeKind {
-    target: Target::Host(Port::Required),
+    target: TargetFormat::Host(PortRequirement::Required),
     has_options: |spec| spec.grpc != GrpcOptions::default(),
-    speaks_tls: |spec| spec.grpc.tls,
+    uses_tls: |spec| spec.grpc.tls,
     login: None,
-    check,
+    validate,
     facts: &[],
     reasons: &[&NOT_SERVING, &LOGIN],
 };
@@ -36,7 +36,7 @@ pub struct GrpcOptions {
     #[serde(skip_serializing_if = "crate::monitor::is_default")]
     pub tls: bool,
     /// The service to check, such as `shop.Checkout`. Defaults to the server's overall health.
-    #[serde(deserialize_with = "service", skip_serializing_if = "Option::is_none")]
+    #[serde(deserialize_with = "deserialize_service", skip_serializing_if = "Option::is_none")]
     pub service: Option<String>,
     /// Request metadata, such as `authorization`. Values must be base64-encoded for keys that end
     /// in `-bin`.
@@ -46,34 +46,38 @@ pub struct GrpcOptions {
 
 /// Deserialises a service name. An empty name becomes `None`, because gRPC uses it to mean the
 /// whole server.
-fn service<'de, D: serde::Deserializer<'de>>(deserializer: D) -> Result<Option<String>, D::Error> {
+fn deserialize_service<'de, D: serde::Deserializer<'de>>(deserializer: D) -> Result<Option<String>, D::Error> {
     crate::json::trimmed(deserializer)
         .map(|name: Option<String>| name.filter(|name| !name.is_empty()))
 }
 
-fn check(spec: &MonitorSpec, found: &mut Problems) {
+fn check(spec: &MonitorSpec, problems: &mut Problems) {
     let metadata = &spec.grpc.metadata;
-    found.unless(metadata.len() <= HEADERS, "grpc.metadata", "must be at most 64");
-    for (name, value) in metadata.iter().take(HEADERS) {
+    problems.require(metadata.len() <= MAX_HEADERS, "grpc.metadata", "must be at most 64");
+    for (name, value) in metadata.iter().take(MAX_HEADERS) {
         let (field, name) = (format!("grpc.metadata.{name}"), name.to_ascii_lowercase());
-        let is_name = !name.is_empty()
+        let is_valid_name = !name.is_empty()
             && name.bytes().all(|byte| byte.is_ascii_alphanumeric() || b"-_.".contains(&byte));
-        found.unless(is_name, &field, "must have a name of letters, digits, `-`, `_` and `.`");
+        problems.require(is_valid_name, &field, "must have a name of letters, digits, `-`, `_` and `.`");
 
-        let is_free = !name.starts_with("grpc-") && !RESERVED.contains(&name.as_str());
-        found.unless(is_free, &field, "must be absent, because gRPC sets it");
+        let is_unreserved = !name.starts_with("grpc-") && !RESERVED_METADATA_KEYS.contains(&name.as_str());
+        problems.require(is_unreserved, &field, "must be absent, because gRPC sets it");
 
-        let is_value = (1..=SEND_BYTES).contains(&value.len())
+        let is_valid_value = (1..=MAX_SEND_BYTES).contains(&value.len())
             && value.bytes().all(|byte| byte == b' ' || byte.is_ascii_graphic());
-        found.unless(
-            is_value,
+        problems.require(
+            is_valid_value,
             &field,
-            format!("must be 1 to {SEND_BYTES} characters of printable ASCII"),
+            format!("must be 1 to {MAX_SEND_BYTES} characters of printable ASCII"),
         );
     }
 
     let Some(service) = &spec.grpc.service else { return };
-    let fits = (1..=SERVICE_BYTES).contains(&service.len())
+    let is_valid = (1..=MAX_SERVICE_BYTES).contains(&service.len())
         && service.bytes().all(|b| b.is_ascii_graphic());
-    found.unless(fits, "grpc.service", "must be the name of a service, such as shop.Checkout");
+    problems.require(is_valid, "grpc.service", "must be the name of a service, such as shop.Checkout");
 }
+
+// Aliases that keep code written for earlier releases compiling.
+#[doc(hidden)]
+pub use self::{MAX_SERVICE_BYTES as SERVICE_BYTES};

@@ -1,29 +1,29 @@
 //! Heartbeat monitors, where a job pings the control plane instead of being checked by an agent.
 
-use super::{ProbeKind, ReasonInfo, Target};
+use super::{ProbeKind, ReasonInfo, TargetFormat};
 use crate::duration::Span;
 use crate::monitor::{MonitorSpec, Problems};
 use serde::{Deserialize, Serialize};
 use std::time::Duration;
 
 /// Maximum value of `grace` and `max_run`.
-const LONGEST: Duration = Duration::from_secs(7 * 86_400);
-const CRON_BYTES: usize = 100;
+const MAX_DURATION: Duration = Duration::from_secs(7 * 86_400);
+const MAX_CRON_BYTES: usize = 100;
 
 pub(super) static PROBE: ProbeKind = ProbeKind {
-    target: Target::Question,
+    target: TargetFormat::LookupName,
     has_options: |spec| spec.heartbeat != HeartbeatOptions::default(),
-    speaks_tls: |_| false,
+    uses_tls: |_| false,
     login: None,
-    check,
+    validate,
     facts: &[],
-    reasons: &[&LATE, &MISSED, &LONG, &FAILED],
+    reasons: &[&LATE, &MISSED, &RAN_TOO_LONG, &FAILED],
 };
 
 pub static LATE: ReasonInfo = ReasonInfo { word: "heartbeat_late", meaning: "its report is late" };
 pub static MISSED: ReasonInfo =
     ReasonInfo { word: "heartbeat_missed", meaning: "it did not report in time" };
-pub static LONG: ReasonInfo =
+pub static RAN_TOO_LONG: ReasonInfo =
     ReasonInfo { word: "heartbeat_long", meaning: "it began and has not ended in time" };
 pub static FAILED: ReasonInfo =
     ReasonInfo { word: "heartbeat_failed", meaning: "it reported that it failed" };
@@ -61,18 +61,18 @@ impl Default for HeartbeatOptions {
     }
 }
 
-fn check(spec: &MonitorSpec, found: &mut Problems) {
+fn check(spec: &MonitorSpec, problems: &mut Problems) {
     let options = &spec.heartbeat;
-    let is_line = |text: &String| {
-        (1..=CRON_BYTES).contains(&text.len())
+    let is_valid_line = |text: &String| {
+        (1..=MAX_CRON_BYTES).contains(&text.len())
             && !text.trim().chars().any(|c| c != '\t' && c.is_control())
     };
     for (field, text) in
         [("heartbeat.cron", &options.cron), ("heartbeat.time_zone", &options.time_zone)]
     {
-        found.unless(text.as_ref().is_none_or(is_line), field, "must be 1 to 100 bytes on a line");
+        problems.require(text.as_ref().is_none_or(is_valid_line), field, "must be 1 to 100 bytes on a line");
     }
-    found.unless(
+    problems.require(
         options.cron.is_some() || options.time_zone.is_none(),
         "heartbeat.time_zone",
         "must be absent without heartbeat.cron",
@@ -83,20 +83,24 @@ fn check(spec: &MonitorSpec, found: &mut Problems) {
         ("heartbeat.max_run", options.max_run),
         ("heartbeat.warn_after", options.warn_after.unwrap_or(options.grace)),
     ] {
-        found.unless(span.0 <= LONGEST, field, "must be at most 7d");
+        problems.require(span.0 <= MAX_DURATION, field, "must be at most 7d");
     }
-    found.unless(
+    problems.require(
         options.warn_after.is_none_or(|warn| warn < options.grace),
         "heartbeat.warn_after",
         format!("must be less than heartbeat.grace ({})", options.grace),
     );
 
-    for (field, is_there) in [
-        ("regions", !spec.every_region()),
+    for (field, is_set) in [
+        ("regions", !spec.runs_in_all_regions()),
         ("assert", !spec.assert.is_empty()),
         ("invert", spec.invert),
     ] {
-        let rule = "must be absent when kind is heartbeat: no agent checks the job";
-        found.unless(!is_there, field, rule);
+        let message = "must be absent when kind is heartbeat: no agent checks the job";
+        problems.require(!is_set, field, message);
     }
 }
+
+// Aliases that keep code written for earlier releases compiling.
+#[doc(hidden)]
+pub use self::{RAN_TOO_LONG as LONG};

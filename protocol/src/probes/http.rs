@@ -1,10 +1,10 @@
 //! HTTP monitors, which send one request and follow any redirects.
 
-use super::{Kind, ProbeKind, Target};
+use super::{Kind, ProbeKind, TargetFormat};
 use crate::monitor::{HttpOptions, check};
 
 pub(super) static PROBE: ProbeKind = ProbeKind {
-    target: Target::Url,
+    target: TargetFormat::Url,
     has_options: |spec| match spec.kind {
         Kind::Flow => {
             spec.http != HttpOptions { body_limit: spec.http.body_limit, ..spec.http.shared() }
@@ -13,9 +13,9 @@ pub(super) static PROBE: ProbeKind = ProbeKind {
         _ => spec.http != Default::default(),
     },
     // An `http://` target may redirect to https.
-    speaks_tls: |_| true,
+    uses_tls: |_| true,
     login: None,
-    check: check::http::check,
+    validate: check::http::check,
     facts: &[],
     reasons: &[],
 };

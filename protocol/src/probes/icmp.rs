@@ -1,14 +1,14 @@
 //! ICMP monitors, which send echo requests (pings).
 
-use super::{Port, ProbeKind, Target};
+use super::{PortRequirement, ProbeKind, TargetFormat};
 use crate::monitor::check;
 
 pub(super) static PROBE: ProbeKind = ProbeKind {
-    target: Target::Host(Port::None),
+    target: TargetFormat::Host(PortRequirement::Forbidden),
     has_options: |spec| spec.icmp != Default::default(),
-    speaks_tls: |_| false,
+    uses_tls: |_| false,
     login: None,
-    check: check::icmp::check,
+    validate: check::icmp::check,
     facts: &[],
     reasons: &[],
 };

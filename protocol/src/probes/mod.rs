@@ -43,21 +43,21 @@ use crate::monitor::{LoginRules, MonitorSpec, Problems};
 use serde::{Deserialize, Serialize};
 use std::time::Duration;
 
-pub(crate) use fact::cut;
+pub(crate) use fact::sanitise_detail;
 pub use fact::{FactInfo, FactType, FactValue, KindFacts};
 pub use reason::ReasonInfo;
 
 /// A static description of a monitor kind.
 pub(crate) struct ProbeKind {
-    pub(crate) target: Target,
+    pub(crate) target: TargetFormat,
     /// Returns `true` if the monitor sets any option in this kind's section.
     pub(crate) has_options: fn(&MonitorSpec) -> bool,
     /// Returns `true` if the monitor's checks may perform a TLS handshake.
-    pub(crate) speaks_tls: fn(&MonitorSpec) -> bool,
+    pub(crate) uses_tls: fn(&MonitorSpec) -> bool,
     /// The supported `login` options, or `None` if the kind cannot log in.
     pub(crate) login: Option<&'static LoginRules>,
     /// Validates this kind's section.
-    pub(crate) check: fn(&MonitorSpec, &mut Problems),
+    pub(crate) validate: fn(&MonitorSpec, &mut Problems),
     /// The facts that checks report in addition to phase timings.
     pub(crate) facts: &'static [&'static FactInfo],
     /// Failure reasons specific to this kind.
@@ -66,23 +66,23 @@ pub(crate) struct ProbeKind {
 
 /// The format required of a monitor's `target`.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
-pub(crate) enum Target {
+pub(crate) enum TargetFormat {
     Url,
     /// A `ws://` or `wss://` URL.
-    Socket,
+    WebsocketUrl,
     /// A host to connect to.
-    Host(Port),
+    Host(PortRequirement),
     /// A name that is looked up on another server rather than connected to.
-    Question,
+    LookupName,
 }
 
 /// Whether a target must include a port.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
-pub(crate) enum Port {
+pub(crate) enum PortRequirement {
     Required,
     /// The protocol has a default port.
     Optional,
-    None,
+    Forbidden,
 }
 
 /// Defines [`Kind`] from `Variant => module` pairs. The module name doubles as the value of a
@@ -166,16 +166,16 @@ mod tests {
     use std::collections::BTreeSet;
 
     #[test]
-    fn names_of_facts_and_reasons_begin_with_their_kind() {
+    fn fact_and_reason_names_have_kind_prefix() {
         let mut names = BTreeSet::new();
         for kind in Kind::ALL {
-            let word = kind.as_str();
+            let prefix = kind.as_str();
             for fact in kind.info().facts {
-                assert!(fact.name.starts_with(&format!("{word}.")), "{}", fact.name);
+                assert!(fact.name.starts_with(&format!("{prefix}.")), "{}", fact.name);
                 assert!(names.insert(fact.name), "{} is listed twice", fact.name);
             }
             for reason in kind.info().reasons {
-                assert!(reason.word.starts_with(&format!("{word}_")), "{}", reason.word);
+                assert!(reason.word.starts_with(&format!("{prefix}_")), "{}", reason.word);
                 assert!(names.insert(reason.word), "{} is listed twice", reason.word);
             }
         }

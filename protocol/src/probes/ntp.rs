@@ -1,6 +1,6 @@
 //! NTP monitors, which query a time server and measure its clock offset from the agent.
 
-use super::{FactInfo, FactType, Port, ProbeKind, ReasonInfo, Target};
+use super::{FactInfo, FactType, PortRequirement, ProbeKind, ReasonInfo, TargetFormat};
 use crate::duration::Span;
 use crate::failure::{FailureMessage, Observed};
 use crate::monitor::{MonitorSpec, Problems, is_default};
@@ -14,13 +14,13 @@ pub const PORT: u16 = 123;
 pub const STRATUM_MAX: u8 = 15;
 
 pub(super) static PROBE: ProbeKind = ProbeKind {
-    target: Target::Host(Port::Optional),
+    target: TargetFormat::Host(PortRequirement::Optional),
     has_options: |spec| spec.ntp != NtpOptions::default(),
-    speaks_tls: |_| false,
+    uses_tls: |_| false,
     login: None,
-    check,
+    validate,
     facts: &[&OFFSET, &ROUND_TRIP, &STRATUM, &REFERENCE],
-    reasons: &[&REFUSED, &UNSYNCHRONISED, &MALFORMED, &TOO_FAR_OFF, &STRATUM_TOO_HIGH],
+    reasons: &[&REFUSED, &UNSYNCHRONISED, &MALFORMED, &OFFSET_TOO_LARGE, &STRATUM_TOO_HIGH],
 };
 
 pub static OFFSET: FactInfo = FactInfo {
@@ -51,7 +51,7 @@ pub static UNSYNCHRONISED: ReasonInfo =
     ReasonInfo { word: "ntp_unsynchronised", meaning: "its clock is not synchronised" };
 pub static MALFORMED: ReasonInfo =
     ReasonInfo { word: "ntp_malformed", meaning: "its answer is not a valid one in NTP" };
-pub static TOO_FAR_OFF: ReasonInfo =
+pub static OFFSET_TOO_LARGE: ReasonInfo =
     ReasonInfo { word: "ntp_offset", meaning: "its clock differs too much from the agent's" };
 pub static STRATUM_TOO_HIGH: ReasonInfo = ReasonInfo {
     word: "ntp_stratum",
@@ -96,7 +96,7 @@ impl NtpLimits {
         if let Some(limit) = self.offset.filter(|limit| offset > limit.0) {
             let observed = Observed::ClockOffset { us: offset_us };
             let message = FailureMessage::mismatch(observed, format!("at most {limit}"));
-            return Some((Reason::Of(&TOO_FAR_OFF), message));
+            return Some((Reason::Of(&OFFSET_TOO_LARGE), message));
         }
 
         let limit = self.stratum.filter(|limit| stratum > *limit)?;
@@ -106,17 +106,21 @@ impl NtpLimits {
     }
 }
 
-fn check(spec: &MonitorSpec, found: &mut Problems) {
+fn check(spec: &MonitorSpec, problems: &mut Problems) {
     for (section, limits) in [("ntp.expect", &spec.ntp.expect), ("ntp.warn", &spec.ntp.warn)] {
-        found.unless(
+        problems.require(
             limits.offset.is_none_or(|offset| !offset.0.is_zero()),
             &format!("{section}.offset"),
             "must be more than 0",
         );
-        found.unless(
+        problems.require(
             limits.stratum.is_none_or(|stratum| (1..=STRATUM_MAX).contains(&stratum)),
             &format!("{section}.stratum"),
             "must be 1 to 15",
         );
     }
 }
+
+// Aliases that keep code written for earlier releases compiling.
+#[doc(hidden)]
+pub use self::{OFFSET_TOO_LARGE as TOO_FAR_OFF};

@@ -1,22 +1,22 @@
 //! PostgreSQL monitors, which log in and run `SELECT 1`.
 
-use super::{FactInfo, FactType, Port, ProbeKind, ReasonInfo, Target};
+use super::{FactInfo, FactType, PortRequirement, ProbeKind, ReasonInfo, TargetFormat};
 use crate::monitor::{LoginRules, Security};
 
 /// The default port.
 pub const PORT: u16 = 5432;
 
 pub(super) static PROBE: ProbeKind = ProbeKind {
-    target: Target::Host(Port::Optional),
+    target: TargetFormat::Host(PortRequirement::Optional),
     has_options: |_| false,
-    speaks_tls: |spec| spec.login.security != Security::None,
+    uses_tls: |spec| spec.login.security != Security::None,
     login: Some(&LoginRules {
         security: &[Security::Starttls],
         has_database: true,
-        may_be_nameless: false,
-        needs_security: false,
+        allows_password_only: false,
+        requires_tls: false,
     }),
-    check: |_, _| {},
+    validate: |_, _| {},
     facts: &[&VERSION],
     reasons: &[&LOGIN],
 };

@@ -14,8 +14,8 @@ pub struct ReasonInfo {
 
 impl ReasonInfo {
     /// Looks up a reason by its identifier.
-    pub(crate) fn find(word: &str) -> Option<&'static Self> {
-        let mut all = Kind::ALL.into_iter().flat_map(|kind| kind.info().reasons).copied();
-        all.find(|reason| reason.word == word)
+    pub(crate) fn find(name: &str) -> Option<&'static Self> {
+        let mut reasons = Kind::ALL.into_iter().flat_map(|kind| kind.info().reasons).copied();
+        reasons.find(|reason| reason.word == name)
     }
 }

@@ -1,22 +1,22 @@
 //! Redis monitors, which send `PING`, authenticating first if a password is configured.
 
-use super::{Port, ProbeKind, ReasonInfo, Target};
+use super::{PortRequirement, ProbeKind, ReasonInfo, TargetFormat};
 use crate::monitor::{LoginRules, Security};
 
 /// The default port.
 pub const PORT: u16 = 6379;
 
 pub(super) static PROBE: ProbeKind = ProbeKind {
-    target: Target::Host(Port::Optional),
+    target: TargetFormat::Host(PortRequirement::Optional),
     has_options: |_| false,
-    speaks_tls: |spec| spec.login.security != Security::None,
+    uses_tls: |spec| spec.login.security != Security::None,
     login: Some(&LoginRules {
         security: &[Security::Tls],
         has_database: false,
-        may_be_nameless: true,
-        needs_security: false,
+        allows_password_only: true,
+        requires_tls: false,
     }),
-    check: |_, _| {},
+    validate: |_, _| {},
     facts: &[],
     reasons: &[&LOGIN],
 };

@@ -1,22 +1,22 @@
 //! SMTP monitors, which exchange greetings and then log in if a user name is configured.
 
-use super::{Port, ProbeKind, ReasonInfo, Target};
+use super::{PortRequirement, ProbeKind, ReasonInfo, TargetFormat};
 use crate::monitor::{LoginRules, Security};
 
 /// The default port.
 pub const PORT: u16 = 25;
 
 pub(super) static PROBE: ProbeKind = ProbeKind {
-    target: Target::Host(Port::Optional),
+    target: TargetFormat::Host(PortRequirement::Optional),
     has_options: |_| false,
-    speaks_tls: |spec| spec.login.security != Security::None,
+    uses_tls: |spec| spec.login.security != Security::None,
     login: Some(&LoginRules {
         security: &[Security::Starttls, Security::Tls],
         has_database: false,
-        may_be_nameless: false,
-        needs_security: true,
+        allows_password_only: false,
+        requires_tls: true,
     }),
-    check: |_, _| {},
+    validate: |_, _| {},
     facts: &[],
     reasons: &[&LOGIN],
 };

@@ -1,20 +1,20 @@
 //! SSH monitors, which check the server's banner and host key.
 
-use super::{FactInfo, FactType, Port, ProbeKind, ReasonInfo, Target};
+use super::{FactInfo, FactType, PortRequirement, ProbeKind, ReasonInfo, TargetFormat};
 use crate::monitor::{MonitorSpec, Problems};
 use serde::{Deserialize, Serialize};
 
 /// The default port.
 pub const PORT: u16 = 22;
 /// Maximum number of accepted host keys per monitor.
-pub const HOST_KEYS: usize = 16;
+pub const MAX_HOST_KEYS: usize = 16;
 
 pub(super) static PROBE: ProbeKind = ProbeKind {
-    target: Target::Host(Port::Optional),
+    target: TargetFormat::Host(PortRequirement::Optional),
     has_options: |spec| spec.ssh != SshOptions::default(),
-    speaks_tls: |_| false,
+    uses_tls: |_| false,
     login: None,
-    check,
+    validate,
     facts: &[&VERSION, &HOST_KEY],
     reasons: &[&UNKNOWN_KEY],
 };
@@ -42,17 +42,21 @@ pub struct SshOptions {
     pub host_keys: Vec<String>,
 }
 
-fn check(spec: &MonitorSpec, found: &mut Problems) {
+fn check(spec: &MonitorSpec, problems: &mut Problems) {
     let keys = &spec.ssh.host_keys;
-    found.unless(keys.len() <= HOST_KEYS, "ssh.host_keys", "must be at most 16 fingerprints");
-    for (index, key) in keys.iter().enumerate().take(HOST_KEYS) {
+    problems.require(keys.len() <= MAX_HOST_KEYS, "ssh.host_keys", "must be at most 16 fingerprints");
+    for (index, key) in keys.iter().enumerate().take(MAX_HOST_KEYS) {
         let digest = key.strip_prefix("SHA256:").unwrap_or_default();
-        let is_digest = digest.len() == 43
+        let is_valid_digest = digest.len() == 43
             && digest.bytes().all(|b| b.is_ascii_alphanumeric() || b"+/".contains(&b));
-        found.unless(
-            is_digest,
+        problems.require(
+            is_valid_digest,
             &format!("ssh.host_keys[{index}]"),
             "must be a fingerprint as `ssh-keygen -l` shows it, such as SHA256:…",
         );
     }
 }
+
+// Aliases that keep code written for earlier releases compiling.
+#[doc(hidden)]
+pub use self::{MAX_HOST_KEYS as HOST_KEYS};

@@ -1,16 +1,16 @@
 //! TCP monitors, which open a connection and optionally exchange data.
 
-use super::{Port, ProbeKind, Target};
+use super::{PortRequirement, ProbeKind, TargetFormat};
 use crate::monitor::{Step, check};
 
 pub(super) static PROBE: ProbeKind = ProbeKind {
-    target: Target::Host(Port::Required),
+    target: TargetFormat::Host(PortRequirement::Required),
     has_options: |spec| spec.tcp != Default::default(),
-    speaks_tls: |spec| {
+    uses_tls: |spec| {
         spec.tcp.tls || spec.tls.starttls.is_some() || spec.tcp.steps.contains(&Step::Starttls)
     },
     login: None,
-    check: check::tcp::check,
+    validate: check::tcp::check,
     facts: &[],
     reasons: &[],
 };

@@ -1,21 +1,21 @@
 //! UDP monitors, which send one datagram and wait for a response.
 
-use super::{Port, ProbeKind, ReasonInfo, Target};
-use crate::limits::{PATTERN_BYTES, SEND_BYTES};
+use super::{PortRequirement, ProbeKind, ReasonInfo, TargetFormat};
+use crate::limits::{MAX_PATTERN_BYTES, MAX_SEND_BYTES};
 use crate::monitor::{MonitorSpec, Problems};
 use serde::{Deserialize, Serialize};
 
 pub(super) static PROBE: ProbeKind = ProbeKind {
-    target: Target::Host(Port::Required),
+    target: TargetFormat::Host(PortRequirement::Required),
     has_options: |spec| spec.udp != UdpOptions::default(),
-    speaks_tls: |_| false,
+    uses_tls: |_| false,
     login: None,
-    check,
+    validate,
     facts: &[],
-    reasons: &[&OTHER_ANSWER],
+    reasons: &[&UNEXPECTED_RESPONSE],
 };
 
-pub static OTHER_ANSWER: ReasonInfo =
+pub static UNEXPECTED_RESPONSE: ReasonInfo =
     ReasonInfo { word: "udp_answer", meaning: "its answer is not the expected one" };
 
 /// Options for UDP monitors.
@@ -37,33 +37,37 @@ pub struct UdpOptions {
     pub expect_hex: Option<String>,
 }
 
-fn check(spec: &MonitorSpec, found: &mut Problems) {
+fn check(spec: &MonitorSpec, problems: &mut Problems) {
     let udp = &spec.udp;
-    found.unless(
+    problems.require(
         udp.send.is_some() != udp.send_hex.is_some(),
         "udp.send",
         "must be there, or udp.send_hex: a server answers only what it is asked",
     );
-    found.unless(
+    problems.require(
         udp.expect.is_none() || udp.expect_hex.is_none(),
         "udp.expect",
         "must be absent when udp.expect_hex is there",
     );
 
-    for (field, text, most) in
-        [("udp.send", &udp.send, SEND_BYTES), ("udp.expect", &udp.expect, PATTERN_BYTES)]
+    for (field, text, max_bytes) in
+        [("udp.send", &udp.send, MAX_SEND_BYTES), ("udp.expect", &udp.expect, MAX_PATTERN_BYTES)]
     {
-        let fits = text.as_ref().is_none_or(|text| (1..=most).contains(&text.len()));
-        found.unless(fits, field, format!("must be 1 to {most} bytes"));
+        let has_valid_length = text.as_ref().is_none_or(|text| (1..=max_bytes).contains(&text.len()));
+        problems.require(has_valid_length, field, format!("must be 1 to {max_bytes} bytes"));
     }
 
-    for (field, digits, most) in [
-        ("udp.send_hex", &udp.send_hex, SEND_BYTES),
-        ("udp.expect_hex", &udp.expect_hex, PATTERN_BYTES),
+    for (field, digits, max_bytes) in [
+        ("udp.send_hex", &udp.send_hex, MAX_SEND_BYTES),
+        ("udp.expect_hex", &udp.expect_hex, MAX_PATTERN_BYTES),
     ] {
         let Some(digits) = digits else { continue };
-        let bytes = hex::decode(digits).unwrap_or_default().len();
-        let rule = format!("must be pairs of hexadecimal digits, for 1 to {most} bytes");
-        found.unless((1..=most).contains(&bytes), field, rule);
+        let len = hex::decode(digits).unwrap_or_default().len();
+        let message = format!("must be pairs of hexadecimal digits, for 1 to {max_bytes} bytes");
+        problems.require((1..=max_bytes).contains(&len), field, message);
     }
 }
+
+// Aliases that keep code written for earlier releases compiling.
+#[doc(hidden)]
+pub use self::{UNEXPECTED_RESPONSE as OTHER_ANSWER};

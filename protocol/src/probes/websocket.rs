@@ -1,17 +1,17 @@
 //! WebSocket monitors, which open a connection (RFC 6455) and wait for a response.
 
-use super::{ProbeKind, Target};
-use crate::limits::{HEADERS, PATTERN_BYTES, SEND_BYTES};
+use super::{ProbeKind, TargetFormat};
+use crate::limits::{MAX_HEADERS, MAX_PATTERN_BYTES, MAX_SEND_BYTES};
 use crate::monitor::{MonitorSpec, Problems};
 use serde::{Deserialize, Serialize};
 use std::collections::BTreeMap;
 
 pub(super) static PROBE: ProbeKind = ProbeKind {
-    target: Target::Socket,
+    target: TargetFormat::WebsocketUrl,
     has_options: |spec| spec.websocket != WebsocketOptions::default(),
-    speaks_tls: |spec| as_http(&spec.target).starts_with("https:"),
+    uses_tls: |spec| as_http(&spec.target).starts_with("https:"),
     login: None,
-    check,
+    validate,
     facts: &[],
     reasons: &[],
 };
@@ -42,24 +42,24 @@ pub fn as_http(target: &str) -> String {
     }
 }
 
-fn check(spec: &MonitorSpec, found: &mut Problems) {
+fn check(spec: &MonitorSpec, problems: &mut Problems) {
     let options = &spec.websocket;
-    for (field, text, most) in [
-        ("websocket.send", &options.send, SEND_BYTES),
-        ("websocket.expect", &options.expect, PATTERN_BYTES),
+    for (field, text, max_bytes) in [
+        ("websocket.send", &options.send, MAX_SEND_BYTES),
+        ("websocket.expect", &options.expect, MAX_PATTERN_BYTES),
     ] {
-        let fits = text.as_ref().is_none_or(|text| (1..=most).contains(&text.len()));
-        found.unless(fits, field, format!("must be 1 to {most} bytes"));
+        let has_valid_length = text.as_ref().is_none_or(|text| (1..=max_bytes).contains(&text.len()));
+        problems.require(has_valid_length, field, format!("must be 1 to {max_bytes} bytes"));
     }
 
-    found.unless(options.headers.len() <= HEADERS, "websocket.headers", "must be at most 64");
-    let is_token = |c: char| c.is_ascii_alphanumeric() || "!#$%&'*+-.^_`|~".contains(c);
-    for (name, value) in options.headers.iter().take(HEADERS) {
-        let fits = !name.is_empty()
-            && name.chars().all(is_token)
-            && value.len() <= SEND_BYTES
+    problems.require(options.headers.len() <= MAX_HEADERS, "websocket.headers", "must be at most 64");
+    let is_token_char = |c: char| c.is_ascii_alphanumeric() || "!#$%&'*+-.^_`|~".contains(c);
+    for (name, value) in options.headers.iter().take(MAX_HEADERS) {
+        let is_valid = !name.is_empty()
+            && name.chars().all(is_token_char)
+            && value.len() <= MAX_SEND_BYTES
             && !value.chars().any(char::is_control);
-        let rule = "must be a header's name and its value on one line";
-        found.unless(fits, &format!("websocket.headers.{name}"), rule);
+        let message = "must be a header's name and its value on one line";
+        problems.require(is_valid, &format!("websocket.headers.{name}"), message);
     }
 }

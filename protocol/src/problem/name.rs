@@ -5,18 +5,18 @@
 
 /// Shown in place of a name that could be a secret.
 const REDACTED: &str = "<redacted>";
-const NAME_CHARS: usize = 32;
-const NAME_DIGITS: usize = 4;
+const MAX_NAME_CHARS: usize = 32;
+const MAX_NAME_DIGITS: usize = 4;
 /// Words up to this length may contain digits anywhere (`k8s`). Longer words may only have trailing
 /// digits (`sha256`).
-const SHORT_WORD: usize = 4;
+const MAX_SHORT_WORD_LEN: usize = 4;
 
 /// Redacts `path` from the first segment that does not look like a name, as in `labels.<redacted>`.
 /// Later segments are dropped, because they may be part of the same secret.
-pub(crate) fn shown(path: &str) -> String {
+pub(crate) fn redact_path(path: &str) -> String {
     let mut parts: Vec<&str> = path.split('.').collect();
-    if let Some(secret) = parts.iter().position(|part| !is_name(part)) {
-        parts.truncate(secret);
+    if let Some(index) = parts.iter().position(|part| !looks_like_name(part)) {
+        parts.truncate(index);
         parts.push(REDACTED);
     }
     parts.join(".")
@@ -24,22 +24,22 @@ pub(crate) fn shown(path: &str) -> String {
 
 /// Returns `true` if a path segment consists of ordinary words, such as `X-Api-Key`, `regions[2]`
 /// or `json()`.
-fn is_name(part: &str) -> bool {
+fn looks_like_name(part: &str) -> bool {
     let part = part.strip_suffix("()").unwrap_or(part);
-    let name = part.split_once('[').map_or(part, |(name, places)| {
-        let is_place = |c: char| c.is_ascii_digit() || "[]".contains(c);
-        if places.chars().all(is_place) { name } else { part }
+    let name = part.split_once('[').map_or(part, |(name, indices)| {
+        let is_index_char = |c: char| c.is_ascii_digit() || "[]".contains(c);
+        if indices.chars().all(is_index_char) { name } else { part }
     });
-    name.len() <= NAME_CHARS
-        && name.bytes().filter(u8::is_ascii_digit).count() <= NAME_DIGITS
-        && name.split(['_', '-', '/']).all(is_word)
+    name.len() <= MAX_NAME_CHARS
+        && name.bytes().filter(u8::is_ascii_digit).count() <= MAX_NAME_DIGITS
+        && name.split(['_', '-', '/']).all(looks_like_word)
 }
 
-fn is_word(word: &str) -> bool {
+fn looks_like_word(word: &str) -> bool {
     let letters = word.trim_end_matches(|c: char| c.is_ascii_digit());
-    let is_plain =
-        |c: char| c.is_ascii_alphabetic() || word.len() <= SHORT_WORD && c.is_ascii_digit();
-    letters.chars().all(is_plain)
+    let is_allowed =
+        |c: char| c.is_ascii_alphabetic() || word.len() <= MAX_SHORT_WORD_LEN && c.is_ascii_digit();
+    letters.chars().all(is_allowed)
 }
 
 #[cfg(test)]
@@ -47,7 +47,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn names_are_shown() {
+    fn ordinary_field_names_are_not_redacted() {
         for path in [
             "",
             "timeuot",
@@ -62,12 +62,12 @@ mod tests {
             "response.json()",
             "http.headers.",
         ] {
-            assert_eq!(shown(path), path);
+            assert_eq!(redact_path(path), path);
         }
     }
 
     #[test]
-    fn what_may_be_a_secret_is_redacted() {
+    fn secret_like_field_names_are_redacted() {
         for secret in [
             "ghp_16C7e42F292c6912E7710c838347Ae178B4a",
             "AKIAIOSFODNN7EXAMPLE",
@@ -80,8 +80,8 @@ mod tests {
             "x[hunter2]",
             "a-name-that-is-longer-than-names-are",
         ] {
-            assert_eq!(shown(secret), REDACTED);
-            assert_eq!(shown(&format!("labels.{secret}")), "labels.<redacted>");
+            assert_eq!(redact_path(secret), REDACTED);
+            assert_eq!(redact_path(&format!("labels.{secret}")), "labels.<redacted>");
         }
     }
 }

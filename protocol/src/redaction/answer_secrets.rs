@@ -3,13 +3,13 @@
 //! Redaction of requests errs on the side of hiding too much, but a response must still show why
 //! the check failed. Status words, sentences and any markup after a value are therefore preserved.
 
-use super::fields::span::{Place, Span, in_order};
+use super::fields::span::{PathHash, Span, sort_and_dedup};
 use super::fields::{self, names, text};
 use serde_json::Value;
 
 /// Status words that health endpoints report for components with sensitive-looking names, such as
 /// `auth` or `sessions`.
-const STATES: [&str; 23] = [
+const STATUS_WORDS: [&str; 23] = [
     "active",
     "degraded",
     "disabled",
@@ -36,45 +36,45 @@ const STATES: [&str; 23] = [
 ];
 /// Suffixes of names that introduce an error description rather than a secret, as in `KeyError` and
 /// `auth.js:120`.
-const ERRORS: [&str; 8] = ["error", "errorkey", "exception", ".js", ".ts", ".py", ".go", ".java"];
+const ERROR_NAME_SUFFIXES: [&str; 8] = ["error", "errorkey", "exception", ".js", ".ts", ".py", ".go", ".java"];
 /// Markup tokens that can appear between a name and its value.
-const FILLERS: [&str; 10] = ["34", "39", "content", "dd", "dt", "id", "quot", "td", "th", "value"];
+const MARKUP_TOKENS: [&str; 10] = ["34", "39", "content", "dd", "dt", "id", "quot", "td", "th", "value"];
 /// Minimum length of a word that looks like a credential: `(with a digit, without a digit)`.
-const SHORTEST_CREDENTIAL: (usize, usize) = (8, 20);
+const MIN_CREDENTIAL_BYTES: (usize, usize) = (8, 20);
 /// Minimum length of a credential that follows its name without `=` or `:`. It must also contain a
 /// digit.
-const SHORTEST_LOOSE: usize = 16;
+const MIN_UNDELIMITED_CREDENTIAL_BYTES: usize = 16;
 /// Maximum number of times to rescan the non-secret remainder of a value. Beyond this, whole values
 /// are treated as secret.
-const SEARCHES: usize = 64;
+const MAX_RESCANS: usize = 64;
 
 /// Returns the spans of the secrets in `body`, sorted by position.
-pub(super) fn secrets(body: &str) -> Vec<Span> {
-    let (mut open, mut found, mut searches) = (fields::spans(body), loose(body), 0);
-    while let Some(span) = open.pop() {
+pub(super) fn find_secrets(body: &str) -> Vec<Span> {
+    let (mut candidates, mut secrets, mut rescans) = (fields::spans(body), find_undelimited_credentials(body), 0);
+    while let Some(span) = candidates.pop() {
         let (start, end) = (span.range.start, span.range.end);
-        let rest =
-            start + if searches < SEARCHES { secret_bytes(body, &span) } else { end - start };
-        if rest < end {
-            searches += 1;
-            let shifted =
-                |it: Span| Span { range: rest + it.range.start..rest + it.range.end, ..it };
+        let secret_end =
+            start + if rescans < MAX_RESCANS { secret_prefix_len(body, &span) } else { end - start };
+        if secret_end < end {
+            rescans += 1;
+            let to_absolute =
+                |inner: Span| Span { range: secret_end + inner.range.start..secret_end + inner.range.end, ..inner };
             match span.json {
-                true => open.extend(fields::spans(&body[rest..end]).into_iter().map(shifted)),
-                false => open.extend(text::spans(&body[rest..end], rest, false)),
+                true => candidates.extend(fields::spans(&body[secret_end..end]).into_iter().map(to_absolute)),
+                false => candidates.extend(text::spans(&body[secret_end..end], secret_end, false)),
             }
         }
-        found.extend((start < rest).then_some(Span { range: start..rest, ..span }));
+        secrets.extend((start < secret_end).then_some(Span { range: start..secret_end, ..span }));
     }
-    in_order(found)
+    sort_and_dedup(secrets)
 }
 
 /// Returns how many leading bytes of the value in `span` are secret.
-fn secret_bytes(body: &str, span: &Span) -> usize {
+fn secret_prefix_len(body: &str, span: &Span) -> usize {
     let (before, mut value) = (&body[..span.range.start], &body[span.range.clone()]);
     if span.json && value.starts_with(['{', '[']) {
-        let status = serde_json::from_str(value).map(|it: Value| it["status"].to_string());
-        return if is_state(value) || status.is_ok_and(|it| is_state(&it)) {
+        let status = serde_json::from_str(value).map(|json: Value| json["status"].to_string());
+        return if is_status_value(value) || status.is_ok_and(|status| is_status_value(&status)) {
             0
         } else {
             value.len()
@@ -82,65 +82,65 @@ fn secret_bytes(body: &str, span: &Span) -> usize {
     }
 
     if !before.ends_with('>') && !value.starts_with(['"', '\'', '\\']) {
-        let ends = ["<", "\">", "'>", "\" ", "\"}"].iter().filter_map(|end| value.find(end));
-        value = &value[..ends.min().unwrap_or(value.len())];
+        let terminators = ["<", "\">", "'>", "\" ", "\"}"].iter().filter_map(|terminator| value.find(terminator));
+        value = &value[..terminators.min().unwrap_or(value.len())];
     }
 
     let before = before.trim_end_matches(|c: char| !c.is_alphanumeric());
     let name = before.rsplit([' ', '"', '\n', '<', '>']).next().unwrap_or(before).to_lowercase();
     let is_sentence = value.trim().contains(' ') && !value.contains('=') && !name.contains("pass");
-    let explains = is_sentence || ERRORS.iter().any(|end| name.ends_with(end));
+    let is_explanation = is_sentence || ERROR_NAME_SUFFIXES.iter().any(|suffix| name.ends_with(suffix));
     let has_credential = value.split([' ', ':']).any(is_credential);
-    if is_state(value) || (explains && !has_credential) { 0 } else { value.len() }
+    if is_status_value(value) || (is_explanation && !has_credential) { 0 } else { value.len() }
 }
 
 /// Finds long credentials that follow a sensitive name in arbitrary markup, such as adjacent table
 /// cells.
-fn loose(body: &str) -> Vec<Span> {
-    let is_part = |c: char| c.is_ascii_alphanumeric() || "_-".contains(c);
-    let (mut found, mut name, mut at) = (Vec::new(), "", 0);
-    while let Some(start) = body[at..].find(is_part).map(|offset| at + offset) {
-        let end_of = |is_end: &dyn Fn(char) -> bool| {
-            body[start..].find(is_end).map_or(body.len(), |it| start + it)
+fn find_undelimited_credentials(body: &str) -> Vec<Span> {
+    let is_word_char = |c: char| c.is_ascii_alphanumeric() || "_-".contains(c);
+    let (mut spans, mut name, mut pos) = (Vec::new(), "", 0);
+    while let Some(start) = body[pos..].find(is_word_char).map(|offset| pos + offset) {
+        let find_end = |is_end: &dyn Fn(char) -> bool| {
+            body[start..].find(is_end).map_or(body.len(), |offset| start + offset)
         };
-        at = end_of(&|c| !is_part(c));
-        let word = &body[start..at];
+        pos = find_end(&|c| !is_word_char(c));
+        let word = &body[start..pos];
 
-        if word.len() >= SHORTEST_LOOSE
+        if word.len() >= MIN_UNDELIMITED_CREDENTIAL_BYTES
             && word.contains(|c: char| c.is_ascii_digit())
             && names::is_secret(name)
         {
-            at = end_of(&|c| !is_part(c) && !"+/.~".contains(c));
-            found.push(Span::new(start..at, Place::ROOT));
+            pos = find_end(&|c| !is_word_char(c) && !"+/.~".contains(c));
+            spans.push(Span::new(start..pos, PathHash::ROOT));
             name = "";
-        } else if !FILLERS.iter().any(|filler| word.eq_ignore_ascii_case(filler)) {
+        } else if !MARKUP_TOKENS.iter().any(|token| word.eq_ignore_ascii_case(token)) {
             name = word;
         }
     }
-    found
+    spans
 }
 
 /// Returns `true` if `word` looks more like a credential than natural language.
 pub fn is_credential(word: &str) -> bool {
-    let (with_digit, without) = SHORTEST_CREDENTIAL;
-    let bare = word.trim_matches(|c: char| !c.is_alphanumeric());
-    bare.len() >= if bare.contains(|c: char| c.is_ascii_digit()) { with_digit } else { without }
+    let (min_with_digit, min_without_digit) = MIN_CREDENTIAL_BYTES;
+    let trimmed = word.trim_matches(|c: char| !c.is_alphanumeric());
+    trimmed.len() >= if trimmed.contains(|c: char| c.is_ascii_digit()) { min_with_digit } else { min_without_digit }
 }
 
 /// Returns `true` if `value` is one of [`STATUS_WORDS`], or is JSON in which every string is.
-pub(super) fn is_state(value: &str) -> bool {
-    fn texts<'a>(json: &'a Value, found: &mut Vec<&'a str>) {
+pub(super) fn is_status_value(value: &str) -> bool {
+    fn collect_strings<'a>(json: &'a Value, strings: &mut Vec<&'a str>) {
         match json {
-            Value::String(text) => found.push(text),
-            Value::Array(items) => items.iter().for_each(|item| texts(item, found)),
-            Value::Object(fields) => fields.values().for_each(|value| texts(value, found)),
+            Value::String(text) => strings.push(text),
+            Value::Array(items) => items.iter().for_each(|item| collect_strings(item, strings)),
+            Value::Object(fields) => fields.values().for_each(|value| collect_strings(value, strings)),
             _ => {}
         }
     }
 
     let json = serde_json::from_str(value).unwrap_or_else(|_| Value::from(value));
-    let mut found = Vec::new();
-    texts(&json, &mut found);
-    let is_word = |text: &&str| STATES.iter().any(|state| text.eq_ignore_ascii_case(state));
-    !found.is_empty() && found.iter().all(is_word)
+    let mut strings = Vec::new();
+    collect_strings(&json, &mut strings);
+    let is_status_word = |text: &&str| STATUS_WORDS.iter().any(|word| text.eq_ignore_ascii_case(word));
+    !strings.is_empty() && strings.iter().all(is_status_word)
 }

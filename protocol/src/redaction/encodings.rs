@@ -5,33 +5,33 @@ use base64::engine::general_purpose::{STANDARD_NO_PAD, URL_SAFE_NO_PAD};
 use std::fmt::Write;
 
 /// Returns `secret` verbatim and in every supported encoding, without duplicates.
-pub(super) fn forms(secret: &[u8]) -> Vec<Vec<u8>> {
-    let percent = percent(secret);
-    let lower = lower_escapes(&percent);
-    let mut forms = vec![
+pub(super) fn all_encodings(secret: &[u8]) -> Vec<Vec<u8>> {
+    let percent_upper = percent_encode(secret);
+    let percent_lower = lowercase_escapes(&percent_upper);
+    let mut encodings = vec![
         secret.to_vec(),
         STANDARD_NO_PAD.encode(secret).into_bytes(),
         URL_SAFE_NO_PAD.encode(secret).into_bytes(),
         // HTML forms encode a space as `+` (WHATWG URL, section 5.2).
-        percent.replace("%20", "+").into_bytes(),
-        percent.into_bytes(),
-        lower.into_bytes(),
+        percent_upper.replace("%20", "+").into_bytes(),
+        percent_upper.into_bytes(),
+        percent_lower.into_bytes(),
     ];
 
     if let Ok(text) = std::str::from_utf8(secret) {
-        forms.extend(json(text).into_iter().map(String::into_bytes));
-        forms.extend(HTML.iter().map(|marks| html(text, marks).into_bytes()));
+        encodings.extend(json_encodings(text).into_iter().map(String::into_bytes));
+        encodings.extend(HTML_ESCAPE_STYLES.iter().map(|escapes| escape_html(text, escapes).into_bytes()));
         // The agent's own messages replace control characters with spaces.
-        forms.push(text.replace(char::is_control, " ").into_bytes());
+        encodings.push(text.replace(char::is_control, " ").into_bytes());
     }
 
-    forms.sort_unstable();
-    forms.dedup();
-    forms
+    encodings.sort_unstable();
+    encodings.dedup();
+    encodings
 }
 
 /// Percent-encodes all bytes except the unreserved characters of RFC 3986.
-fn percent(secret: &[u8]) -> String {
+fn percent_encode(secret: &[u8]) -> String {
     secret.iter().fold(String::with_capacity(secret.len()), |mut out, byte| {
         if byte.is_ascii_alphanumeric() || b"-._~".contains(byte) {
             out.push(char::from(*byte));
@@ -43,44 +43,44 @@ fn percent(secret: &[u8]) -> String {
 }
 
 /// Converts percent escapes to lower case, for example `%2F` to `%2f`.
-fn lower_escapes(percent: &str) -> String {
-    let mut escape = 0;
+fn lowercase_escapes(encoded: &str) -> String {
+    let mut digits_left = 0;
     let lower = |c: char| {
-        escape = if c == '%' { 2 } else { i32::max(escape - 1, -1) };
-        if escape >= 0 { c.to_ascii_lowercase() } else { c }
+        digits_left = if c == '%' { 2 } else { i32::max(digits_left - 1, -1) };
+        if digits_left >= 0 { c.to_ascii_lowercase() } else { c }
     };
-    percent.chars().map(lower).collect()
+    encoded.chars().map(lower).collect()
 }
 
 /// Returns `text` with the minimal JSON escaping required by RFC 8259, plus the variants that
 /// common encoders produce.
-fn json(text: &str) -> Vec<String> {
+fn json_encodings(text: &str) -> Vec<String> {
     let quoted = serde_json::Value::from(text).to_string();
-    let least = &quoted[1..quoted.len() - 1];
-    let mut forms = vec![least.to_owned()];
+    let minimal = &quoted[1..quoted.len() - 1];
+    let mut encodings = vec![minimal.to_owned()];
     // PHP escapes slashes.
-    forms.push(least.replace('/', "\\/"));
+    encodings.push(minimal.replace('/', "\\/"));
     // Go escapes HTML metacharacters and Unicode line separators.
-    forms.push(escaped(least, |c| "<>&\u{2028}\u{2029}".contains(c), false));
+    encodings.push(escape_unicode(minimal, |c| "<>&\u{2028}\u{2029}".contains(c), false));
     // Python, PHP and .NET (in that order below) escape non-ASCII characters. .NET also uses
     // Unicode escapes for quotes.
-    forms.push(escaped(least, |c| !c.is_ascii(), false));
-    forms.push(escaped(&least.replace('/', "\\/"), |c| !c.is_ascii(), false));
-    let quotes = least.replace("\\\"", "\\u0022");
-    forms.push(escaped(&quotes, |c| !c.is_ascii() || "<>&'+`".contains(c), true));
-    forms
+    encodings.push(escape_unicode(minimal, |c| !c.is_ascii(), false));
+    encodings.push(escape_unicode(&minimal.replace('/', "\\/"), |c| !c.is_ascii(), false));
+    let escaped_quotes = minimal.replace("\\\"", "\\u0022");
+    encodings.push(escape_unicode(&escaped_quotes, |c| !c.is_ascii() || "<>&'+`".contains(c), true));
+    encodings
 }
 
 /// Replaces each character that satisfies `should_escape` with a `\uXXXX` escape.
-fn escaped(text: &str, is_escaped: impl Fn(char) -> bool, upper: bool) -> String {
+fn escape_unicode(text: &str, should_escape: impl Fn(char) -> bool, uppercase: bool) -> String {
     text.chars().fold(String::with_capacity(text.len()), |mut out, c| {
-        if !is_escaped(c) {
+        if !should_escape(c) {
             out.push(c);
             return out;
         }
         for unit in c.encode_utf16(&mut [0; 2]) {
             let written =
-                if upper { write!(out, "\\u{unit:04X}") } else { write!(out, "\\u{unit:04x}") };
+                if uppercase { write!(out, "\\u{unit:04X}") } else { write!(out, "\\u{unit:04x}") };
             written.unwrap_or_default();
         }
         out
@@ -89,9 +89,9 @@ fn escaped(text: &str, is_escaped: impl Fn(char) -> bool, upper: bool) -> String
 
 /// An HTML encoder's replacements for `"`, `'`, `/`, `+`, ``
 /// ` `` and `=`. All encoders treat `&`, `<` and `>` identically.
-type Marks = [&'static str; 6];
+type HtmlEscapes = [&'static str; 6];
 
-const HTML: [Marks; 9] = [
+const HTML_ESCAPE_STYLES: [HtmlEscapes; 9] = [
     // Minimal escaping, as used for text content.
     ["\"", "'", "/", "+", "`", "="],
     ["&quot;", "&#39;", "/", "+", "`", "="],
@@ -110,13 +110,13 @@ const HTML: [Marks; 9] = [
     ["&quot;", "&#39;", "&#x2F;", "+", "&#x60;", "&#x3D;"],
 ];
 
-fn html(text: &str, marks: &Marks) -> String {
+fn escape_html(text: &str, escapes: &HtmlEscapes) -> String {
     text.chars().fold(String::with_capacity(text.len()), |mut out, c| {
         match (c, "\"'/+`=".find(c)) {
             ('&', _) => out.push_str("&amp;"),
             ('<', _) => out.push_str("&lt;"),
             ('>', _) => out.push_str("&gt;"),
-            (_, Some(at)) => out.push_str(marks[at]),
+            (_, Some(index)) => out.push_str(escapes[index]),
             (c, None) => out.push(c),
         }
         out
@@ -128,13 +128,13 @@ mod tests {
     use super::*;
 
     #[test]
-    fn each_encoders_own_escapes_are_known() {
+    fn encodings_cover_common_json_and_html_encoders() {
         let secret = "a/b+c&<\"'\u{e9}\u{1f600}";
-        let known: Vec<_> = forms(secret.as_bytes())
+        let encodings: Vec<_> = all_encodings(secret.as_bytes())
             .into_iter()
-            .map(|form| String::from_utf8(form).expect("text"))
+            .map(|bytes| String::from_utf8(bytes).expect("text"))
             .collect();
-        for form in [
+        for expected in [
             // JSON as encoded by PHP, Python, Go and .NET.
             "a\\/b+c&<\\\"'\\u00e9\\ud83d\\ude00",
             "a\\/b+c&<\\\"'\u{e9}\u{1f600}",
@@ -147,16 +147,16 @@ mod tests {
             "a/b+c&amp;&lt;&quot;&#x27;\u{e9}\u{1f600}",
             "a&#x2F;b+c&amp;&lt;&quot;&#x27;\u{e9}\u{1f600}",
         ] {
-            assert!(known.iter().any(|other| other == form), "{form} in {known:#?}");
+            assert!(encodings.iter().any(|encoding| encoding == expected), "{expected} in {encodings:#?}");
         }
     }
 
     #[test]
-    fn forms_are_those_of_the_encoders() {
-        assert_eq!(percent(b"a b/\xff~"), "a%20b%2F%FF~");
-        assert_eq!(lower_escapes("A%2FB%20C%C3%A4Z"), "A%2fB%20C%c3%a4Z");
-        assert_eq!(json("a\"b\\\n")[0], "a\\\"b\\\\\\n");
-        assert_eq!(html("<a & \"b\">", &HTML[1]), "&lt;a &amp; &quot;b&quot;&gt;");
-        assert_eq!(forms(b"plain").len(), 2);
+    fn individual_encoders_produce_expected_output() {
+        assert_eq!(percent_encode(b"a b/\xff~"), "a%20b%2F%FF~");
+        assert_eq!(lowercase_escapes("A%2FB%20C%C3%A4Z"), "A%2fB%20C%c3%a4Z");
+        assert_eq!(json_encodings("a\"b\\\n")[0], "a\\\"b\\\\\\n");
+        assert_eq!(escape_html("<a & \"b\">", &HTML_ESCAPE_STYLES[1]), "&lt;a &amp; &quot;b&quot;&gt;");
+        assert_eq!(all_encodings(b"plain").len(), 2);
     }
 }

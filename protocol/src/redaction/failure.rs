@@ -1,10 +1,10 @@
 //! Redacts a failure's message and details without relying on the message's wording.
 
 use super::fields::text::spans;
-use super::message::{ShownValue, redact_value, redact_words};
+use super::message::{AssertionValue, redact_value, redact_prose};
 use super::{ELLIPSIS, Redactor};
 use crate::failure::{FailureDetails, FailureMessage, QuotedValue, Quotes};
-use crate::limits::MESSAGE_BYTES;
+use crate::limits::MAX_MESSAGE_BYTES;
 
 impl Redactor {
     /// Masks the secrets in a failure's text and details.
@@ -22,11 +22,11 @@ impl Redactor {
 
         if let Quotes::Values(values) = &mut message.metadata.quotes {
             for value in values {
-                value.path = self.text(&value.path, &[]);
+                value.path = self.redact(&value.path, &[]);
             }
         }
         for text in message.metadata.details.strings_mut() {
-            *text = self.text(text, &truncation_points(text));
+            *text = self.redact(text, &truncation_points(text));
         }
     }
 }
@@ -34,7 +34,7 @@ impl Redactor {
 /// Returns the offsets at which a secret may have been cut short.
 fn truncation_points(text: &str) -> Vec<usize> {
     // Truncating at a character boundary leaves the text up to three bytes below the limit.
-    let end = (text.len() + 3 >= MESSAGE_BYTES).then_some(text.len());
+    let end = (text.len() + 3 >= MAX_MESSAGE_BYTES).then_some(text.len());
     text.match_indices(ELLIPSIS).map(|(offset, _)| offset).chain(end).collect()
 }
 
@@ -43,11 +43,11 @@ pub(super) fn redact_credentials(message: FailureMessage) -> (String, FailureDet
     let FailureMessage { mut text, mut metadata } = message.truncated();
     match metadata.quotes {
         Quotes::Anywhere => text = redact_unmarked(&text),
-        Quotes::From(start) => text.replace_range(start.., &redact_words(&text[start..])),
+        Quotes::From(start) => text.replace_range(start.., &redact_prose(&text[start..])),
         Quotes::Values(values) => {
             // In reverse, so that a replacement doesn't move the remaining ranges.
             for QuotedValue { path, range } in values.into_iter().rev() {
-                let value = ShownValue { path: &path, text: &text[range.clone()], is_cut: false };
+                let value = AssertionValue { path: &path, text: &text[range.clone()], is_cut: false };
                 text.replace_range(range, &redact_value(value));
             }
         }
@@ -55,7 +55,7 @@ pub(super) fn redact_credentials(message: FailureMessage) -> (String, FailureDet
 
     for text in metadata.details.strings_mut() {
         *text = redact_unmarked(text);
-        text.truncate(text.floor_char_boundary(MESSAGE_BYTES));
+        text.truncate(text.floor_char_boundary(MAX_MESSAGE_BYTES));
     }
     (text, metadata.details)
 }
@@ -71,7 +71,7 @@ fn redact_unmarked(text: &str) -> String {
         (port.parse::<u16>().is_ok() && !is_in_secret).then_some(colon + 1 + port.len())
     });
     let (before, after) = text.split_at(port_end.unwrap_or(0));
-    redact_words(before) + &redact_words(after)
+    redact_prose(before) + &redact_prose(after)
 }
 
 #[cfg(test)]

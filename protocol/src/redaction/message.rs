@@ -1,32 +1,32 @@
 //! Redacts secrets issued by a target from result messages.
 
-use super::answer::without_jwts;
-use super::answer_secrets::{is_credential, is_state};
-use super::fields::span::replaced;
+use super::answer::redact_jwts;
+use super::answer_secrets::{is_credential, is_status_value};
+use super::fields::span::replace_spans;
 use super::fields::{names, text};
-use super::{MASK, redact_answer};
+use super::{MASK, redact_response};
 
 const COOKIE_ATTRIBUTES: [&str; 6] =
     ["domain", "expires", "max-age", "path", "priority", "samesite"];
 
 /// A string value quoted in an assertion failure message.
 #[derive(Debug, Clone, Copy)]
-pub struct ShownValue<'a> {
+pub struct AssertionValue<'a> {
     /// The path that was read, such as `response.json().token`.
     pub path: &'a str,
     pub text: &'a str,
     pub is_cut: bool,
 }
 
-pub(crate) fn redact_value(ShownValue { path, text, .. }: ShownValue<'_>) -> String {
-    if text.is_empty() || is_state(text) {
+pub(crate) fn redact_value(AssertionValue { path, text, .. }: AssertionValue<'_>) -> String {
+    if text.is_empty() || is_status_value(text) {
         text.to_owned()
     } else if path.to_ascii_lowercase().contains("set-cookie") && text.contains('=') {
         text.split_inclusive([';', ',']).map(redact_cookie).collect()
     } else if names::is_secret(path) {
         MASK.to_owned()
     } else {
-        redact_answer(text)
+        redact_response(text)
     }
 }
 
@@ -34,7 +34,7 @@ pub(crate) fn redact_value(ShownValue { path, text, .. }: ShownValue<'_>) -> Str
 /// assertions test them.
 fn redact_cookie(part: &str) -> String {
     let is_attribute =
-        |name: &str| COOKIE_ATTRIBUTES.iter().any(|it| name.trim().eq_ignore_ascii_case(it));
+        |name: &str| COOKIE_ATTRIBUTES.iter().any(|attribute| name.trim().eq_ignore_ascii_case(attribute));
     match part.split_once('=') {
         Some((name, value)) if !is_attribute(name) => {
             format!("{name}={MASK}{}", &value[value.trim_end_matches([';', ',']).len()..])
@@ -45,27 +45,31 @@ fn redact_cookie(part: &str) -> String {
 
 /// Redacts free-form text. Only words that look like credentials are masked, because a label such
 /// as `token:` may be followed by an ordinary sentence.
-pub(crate) fn redact_words(words: &str) -> String {
-    let hide = |word: &str| {
-        let bare = word.trim_matches(|c: char| !c.is_alphanumeric());
-        match is_credential(bare) && !bare.contains(':') {
-            true => word.replacen(bare, MASK, 1),
+pub(crate) fn redact_prose(prose: &str) -> String {
+    let mask_word = |word: &str| {
+        let trimmed = word.trim_matches(|c: char| !c.is_alphanumeric());
+        match is_credential(trimmed) && !trimmed.contains(':') {
+            true => word.replacen(trimmed, MASK, 1),
             false => word.to_owned(),
         }
     };
-    without_jwts(&replaced(words, &text::spans(words, 0, false), |span| {
-        words[span.range.clone()].split_inclusive([' ', '"', ',', ';']).map(hide).collect()
+    redact_jwts(&replace_spans(prose, &text::spans(prose, 0, false), |span| {
+        prose[span.range.clone()].split_inclusive([' ', '"', ',', ';']).map(mask_word).collect()
     }))
 }
+
+// Aliases that keep code written for earlier releases compiling.
+#[doc(hidden)]
+pub use self::{AssertionValue as ShownValue};
 
 #[cfg(test)]
 mod tests {
     use crate::legacy::redact_message;
 
     #[test]
-    fn assertion_loses_cookies_and_named_values() {
+    fn assertion_message_redacts_cookies_and_sensitive_values() {
         let message = |values: &str| format!("`token == b` is false: {values}");
-        for (values, shown) in [
+        for (values, expected) in [
             (
                 r#"h["set-cookie"] is "a=b1; Path=/, c=d2…""#,
                 r#"h["set-cookie"] is "a=***; Path=/, c=***""#,
@@ -74,20 +78,20 @@ mod tests {
             (r#"a.token is "b1" (node a)"#, r#"a.token is "***" (node a)"#),
             (r#"h.location is "/a?token=b1&c=d""#, r#"h.location is "/a?token=***&c=d""#),
         ] {
-            assert_eq!(redact_message(&message(values)), Some(message(shown)));
-            assert_eq!(redact_message(&message(shown)), None);
+            assert_eq!(redact_message(&message(values)), Some(message(expected)));
+            assert_eq!(redact_message(&message(expected)), None);
         }
         assert_eq!(redact_message(&message(r#"auth.status is "down", token_type is "a""#)), None);
     }
 
     #[test]
-    fn words_of_a_server_lose_only_credentials() {
-        let message = |words: &str| format!("auth.example:25 refuses the login: {words}");
-        for (words, shown) in [
+    fn server_message_redacts_only_credentials() {
+        let message = |reply: &str| format!("auth.example:25 refuses the login: {reply}");
+        for (reply, expected) in [
             ("retry with token=k4Jq81LmZ soon", "retry with token=*** soon"),
             ("use Authorization: Bearer k4Jq81LmZ", "use Authorization: Bearer ***"),
         ] {
-            assert_eq!(redact_message(&message(words)), Some(message(shown)));
+            assert_eq!(redact_message(&message(reply)), Some(message(expected)));
         }
         assert_eq!(redact_message(&message("535 authentication: wrong password")), None);
     }

@@ -22,13 +22,13 @@ mod message;
 mod row;
 
 pub use crate::legacy::{redact_message, replace_values};
-pub use answer::redact_answer;
+pub use answer::{redact_response, redact_answer};
 pub use answer_secrets::is_credential;
-pub use message::ShownValue;
-pub(crate) use message::{redact_value, redact_words};
+pub use message::{AssertionValue, ShownValue};
+pub(crate) use message::{redact_value, redact_prose};
 pub use row::{redact_failed_row, redact_row, redact_sample};
 
-use crate::limits::HEADER_BYTES;
+use crate::limits::MAX_HEADER_BYTES;
 use memchr::memmem;
 use std::ops::Range;
 
@@ -36,18 +36,18 @@ use std::ops::Range;
 pub const MASK: &str = "***";
 /// Minimum length of a cookie or token whose other occurrences are also redacted. Shorter values
 /// tend to be settings, such as `lang=en`.
-pub const SHORTEST_TOKEN: usize = 8;
+pub const MIN_TOKEN_BYTES: usize = 8;
 /// Minimum length of a secret to redact. Shorter secrets are guessable anyway, and redacting them
 /// would make responses unreadable.
-pub const SHORTEST: usize = 4;
+pub const MIN_SECRET_BYTES: usize = 4;
 /// Minimum length at which a fragment from the middle of a secret is redacted.
-pub const PIECE: usize = size_of::<u128>();
+pub const MIN_FRAGMENT_BYTES: usize = size_of::<u128>();
 /// Appended by [`excerpt`] to text that it has truncated.
 pub const ELLIPSIS: &str = "\u{2026}";
 /// Only this many leading bytes of a secret are searched for. No credential can be longer.
-pub const LONGEST: usize = HEADER_BYTES;
+pub const MAX_SECRET_BYTES: usize = MAX_HEADER_BYTES;
 /// Headers whose values are never treated as secrets.
-const OPEN_HEADERS: [&str; 12] = [
+const NON_SENSITIVE_HEADERS: [&str; 12] = [
     "accept",
     "accept-charset",
     "accept-encoding",
@@ -63,124 +63,130 @@ const OPEN_HEADERS: [&str; 12] = [
 ];
 
 /// Returns `true` if the header's value may appear unredacted in results.
-pub fn is_open_header(name: &str) -> bool {
-    OPEN_HEADERS.iter().any(|open| name.eq_ignore_ascii_case(open))
+pub fn is_non_sensitive_header(name: &str) -> bool {
+    NON_SENSITIVE_HEADERS.iter().any(|header| name.eq_ignore_ascii_case(header))
 }
 
 /// Returns the first `limit` characters of `text` as a single line, with an ellipsis if it was
 /// truncated.
 pub fn excerpt(text: &str, limit: usize) -> String {
-    let line = |c: char| if c.is_control() { ' ' } else { c };
-    let mut cut: String = text.chars().take(limit).map(line).collect();
+    let replace_control = |c: char| if c.is_control() { ' ' } else { c };
+    let mut truncated: String = text.chars().take(limit).map(replace_control).collect();
     if text.chars().nth(limit).is_some() {
-        cut.push_str(ELLIPSIS);
+        truncated.push_str(ELLIPSIS);
     }
-    cut
+    truncated
 }
 
 /// Replaces a set of known secrets with a mask, in any of their common encodings.
 #[derive(Debug)]
 pub struct Redactor {
-    forms: Vec<Vec<u8>>,
+    encoded_secrets: Vec<Vec<u8>>,
     mask: &'static str,
 }
 
 impl Redactor {
     /// Creates a redactor that replaces `secrets` with `mask`.
     pub fn new(secrets: impl IntoIterator<Item = impl AsRef<[u8]>>, mask: &'static str) -> Self {
-        let mut forms = Vec::new();
+        let mut encoded_secrets = Vec::new();
         for secret in secrets {
             let secret = secret.as_ref();
-            if secret.len() >= SHORTEST {
-                forms.extend(encodings::forms(&secret[..secret.len().min(LONGEST)]));
+            if secret.len() >= MIN_SECRET_BYTES {
+                encoded_secrets.extend(encodings::all_encodings(&secret[..secret.len().min(MAX_SECRET_BYTES)]));
             }
         }
-        Self { forms, mask }
+        Self { encoded_secrets, mask }
     }
 
     /// Redacts `text`. `truncation_points` are the byte offsets at which it was truncated, in
     /// ascending order.
-    pub fn text(&self, text: &str, cuts: &[usize]) -> String {
-        String::from_utf8_lossy(&self.bytes(text.as_bytes(), cuts)).into_owned()
+    pub fn redact(&self, text: &str, truncation_points: &[usize]) -> String {
+        String::from_utf8_lossy(&self.redact_bytes(text.as_bytes(), truncation_points)).into_owned()
     }
 
+#[deprecated(note = "renamed to `redact`")]
+pub fn text(&self, text: &str, truncation_points: &[usize]) -> String { self.redact(text, truncation_points) }
+
     /// Like [`Self::redact`], but for arbitrary bytes.
-    pub fn bytes(&self, text: &[u8], cuts: &[usize]) -> Vec<u8> {
-        self.mask_ranges(text, &self.find_secrets(text, cuts))
+    pub fn redact_bytes(&self, text: &[u8], truncation_points: &[usize]) -> Vec<u8> {
+        self.mask_ranges(text, &self.find_secrets(text, truncation_points))
     }
+
+#[deprecated(note = "renamed to `redact_bytes`")]
+pub fn bytes(&self, text: &[u8], truncation_points: &[usize]) -> Vec<u8> { self.redact_bytes(text, truncation_points) }
 
     /// Returns the ranges that contain secrets, sorted by start. The ranges may overlap.
     fn find_secrets(&self, text: &[u8], cuts: &[usize]) -> Vec<Range<usize>> {
-        let mut found = self.pieces(text);
-        for form in &self.forms {
-            find(form, text, cuts, &mut found);
+        let mut matches = self.find_fragments(text);
+        for secret in &self.encoded_secrets {
+            find_secret(secret, text, cuts, &mut matches);
         }
-        found.sort_unstable_by_key(|range| range.start);
+        matches.sort_unstable_by_key(|range| range.start);
 
-        found
+        matches
     }
 
     /// Masks the sorted ranges in `found`, which may extend beyond `text`.
     fn mask_ranges(&self, text: &[u8], found: &[Range<usize>]) -> Vec<u8> {
-        let (mut out, mut done) = (Vec::with_capacity(text.len()), 0);
+        let (mut out, mut cursor) = (Vec::with_capacity(text.len()), 0);
         for range in found.iter().take_while(|range| range.start < text.len()) {
-            if range.start >= done {
-                out.extend_from_slice(&text[done..range.start]);
+            if range.start >= cursor {
+                out.extend_from_slice(&text[cursor..range.start]);
                 out.extend_from_slice(self.mask.as_bytes());
             }
-            done = done.max(range.end).min(text.len());
+            cursor = cursor.max(range.end).min(text.len());
         }
-        out.extend_from_slice(&text[done..]);
+        out.extend_from_slice(&text[cursor..]);
         out
     }
 
     /// Returns every window of [`MIN_FRAGMENT_BYTES`] in `text` that also occurs in a secret.
-    fn pieces(&self, text: &[u8]) -> Vec<Range<usize>> {
-        let mut known: Vec<u128> = runs(text).collect();
-        if known.is_empty() {
+    fn find_fragments(&self, text: &[u8]) -> Vec<Range<usize>> {
+        let mut text_windows: Vec<u128> = packed_windows(text).collect();
+        if text_windows.is_empty() {
             return Vec::new();
         }
-        known.sort_unstable();
-        known.dedup();
+        text_windows.sort_unstable();
+        text_windows.dedup();
 
-        let mut is_secret = vec![false; known.len()];
-        for run in self.forms.iter().flat_map(|form| runs(form)) {
-            if let Ok(index) = known.binary_search(&run) {
+        let mut is_secret = vec![false; text_windows.len()];
+        for window in self.encoded_secrets.iter().flat_map(|secret| packed_windows(secret)) {
+            if let Ok(index) = text_windows.binary_search(&window) {
                 is_secret[index] = true;
             }
         }
 
-        let has = |run: &u128| known.binary_search(run).is_ok_and(|index| is_secret[index]);
-        let found = runs(text).enumerate().filter(|(_, run)| has(run));
-        found.map(|(start, _)| start..start + PIECE).collect()
+        let is_secret_window = |window: &u128| text_windows.binary_search(window).is_ok_and(|index| is_secret[index]);
+        let matches = packed_windows(text).enumerate().filter(|(_, window)| is_secret_window(window));
+        matches.map(|(start, _)| start..start + MIN_FRAGMENT_BYTES).collect()
     }
 }
 
 /// Returns each window of [`MIN_FRAGMENT_BYTES`] in `text`, packed into an integer.
-fn runs(text: &[u8]) -> impl Iterator<Item = u128> {
-    text.array_windows().map(|run| u128::from_ne_bytes(*run))
+fn packed_windows(text: &[u8]) -> impl Iterator<Item = u128> {
+    text.array_windows().map(|window| u128::from_ne_bytes(*window))
 }
 
 /// Appends to `matches` each occurrence of `secret`, and each prefix of it that ends at a
 /// truncation point. Every position is examined at most once, which bounds the running time for any
 /// input.
-fn find(form: &[u8], text: &[u8], cuts: &[usize], found: &mut Vec<Range<usize>>) {
-    let Some(beginning) = form.get(..SHORTEST) else { return };
-    let finder = memmem::Finder::new(beginning);
+fn find_secret(secret: &[u8], text: &[u8], truncation_points: &[usize], matches: &mut Vec<Range<usize>>) {
+    let Some(prefix) = secret.get(..MIN_SECRET_BYTES) else { return };
+    let finder = memmem::Finder::new(prefix);
     let mut from = 0;
-    while let Some(start) = finder.find(&text[from..]).map(|at| from + at) {
-        if text[start..].starts_with(form) {
-            found.push(start..start + form.len());
-            from = start + form.len();
+    while let Some(start) = finder.find(&text[from..]).map(|offset| from + offset) {
+        if text[start..].starts_with(secret) {
+            matches.push(start..start + secret.len());
+            from = start + secret.len();
             continue;
         }
 
         // Stop at the first truncation point that does not match, because no later one can match
         // either.
-        let first = cuts.partition_point(|cut| *cut < start + SHORTEST);
-        let begun = cuts[first..].iter().take_while(|cut| form.starts_with(&text[start..**cut]));
-        if let Some(end) = begun.last() {
-            found.push(start..*end);
+        let first_point = truncation_points.partition_point(|point| *point < start + MIN_SECRET_BYTES);
+        let matching_points = truncation_points[first_point..].iter().take_while(|point| secret.starts_with(&text[start..**point]));
+        if let Some(end) = matching_points.last() {
+            matches.push(start..*end);
             if *end == text.len() {
                 return;
             }
@@ -189,13 +195,17 @@ fn find(form: &[u8], text: &[u8], cuts: &[usize], found: &mut Vec<Range<usize>>)
     }
 }
 
+// Aliases that keep code written for earlier releases compiling.
+#[doc(hidden)]
+pub use self::{MIN_TOKEN_BYTES as SHORTEST_TOKEN, MIN_SECRET_BYTES as SHORTEST, MIN_FRAGMENT_BYTES as PIECE, MAX_SECRET_BYTES as LONGEST, is_non_sensitive_header as is_open_header};
+
 #[cfg(test)]
 mod tests {
     use super::*;
     use proptest::prelude::*;
 
-    fn redacted(secret: &str, text: &str) -> String {
-        Redactor::new([secret], "***").text(text, &[])
+    fn redact(secret: &str, text: &str) -> String {
+        Redactor::new([secret], "***").redact(text, &[])
     }
 
     #[test]
@@ -208,38 +218,38 @@ mod tests {
             "p\u{e4}ss/w\\\"d+1",
             "p\u{e4}ss/w&quot;d+1",
         ] {
-            assert_eq!(redacted(secret, &format!("<{text}> and {text}")), "<***> and ***");
+            assert_eq!(redact(secret, &format!("<{text}> and {text}")), "<***> and ***");
         }
-        assert_eq!(redacted("hunter2", "aHVudGVyMg=="), "***==");
-        assert_eq!(redacted("aaaa", "aaaaaa"), "***aa");
-        assert_eq!(redacted("aaaab", "aaaaab"), "a***");
-        assert_eq!(redacted("hunter2", "nothing of hun"), "nothing of hun");
+        assert_eq!(redact("hunter2", "aHVudGVyMg=="), "***==");
+        assert_eq!(redact("aaaa", "aaaaaa"), "***aa");
+        assert_eq!(redact("aaaab", "aaaaab"), "a***");
+        assert_eq!(redact("hunter2", "nothing of hun"), "nothing of hun");
     }
 
     #[test]
-    fn excerpt_marks_its_cut() {
+    fn excerpt_marks_truncation_with_ellipsis() {
         assert_eq!(excerpt("a\nb", 3), "a b");
         assert_eq!(excerpt("\u{e4}bcd", 3), "\u{e4}bc\u{2026}");
     }
 
     proptest! {
         #[test]
-        fn repeated_secret_leaves_nothing(
+        fn every_occurrence_of_secret_is_redacted(
             secret in "[a-c!%/ ]{4,12}",
             parts in proptest::collection::vec("[a-c ]{0,6}", 1..6),
         ) {
-            let left = redacted(&secret, &parts.join(&secret));
-            prop_assert!(!left.contains(&secret), "{left:?}");
+            let output = redact(&secret, &parts.join(&secret));
+            prop_assert!(!output.contains(&secret), "{output:?}");
         }
 
         #[test]
-        fn any_long_piece_is_redacted(
+        fn long_secret_fragment_is_redacted(
             secret in "[a-f0-9]{2000}",
             start in 0..1_900_usize,
             length in 16..100_usize,
         ) {
             let text = format!("bad key <{}>", &secret[start..start + length]);
-            prop_assert_eq!(redacted(&secret, &text), "bad key <***>");
+            prop_assert_eq!(redact(&secret, &text), "bad key <***>");
         }
     }
 }

@@ -5,35 +5,35 @@ use crate::redaction::excerpt;
 use boon::{ErrorKind, InstanceToken, ValidationError};
 
 /// Maximum number of characters of a field name to include in a message.
-const NAME_CHARS: usize = 60;
+const MAX_NAME_CHARS: usize = 60;
 
 /// Describes a violation, for example `$.items[3].price is string, expected number`.
-pub(super) fn of(error: &ValidationError<'_, '_>) -> String {
-    let cause = cause(error);
+pub(super) fn describe_error(error: &ValidationError<'_, '_>) -> String {
+    let cause = most_specific_cause(error);
     let mut path = "$".to_owned();
     for token in &cause.instance_location.tokens {
         path += &match token {
-            InstanceToken::Prop(name) => format!(".{}", excerpt(name, NAME_CHARS)),
+            InstanceToken::Prop(name) => format!(".{}", excerpt(name, MAX_NAME_CHARS)),
             InstanceToken::Item(index) => format!("[{index}]"),
         };
     }
 
-    let first = |name: Option<&str>| excerpt(name.unwrap_or_default(), NAME_CHARS);
+    let shorten = |name: Option<&str>| excerpt(name.unwrap_or_default(), MAX_NAME_CHARS);
     match &cause.kind {
         ErrorKind::Type { got, want } => {
-            let want: Vec<String> = want.iter().map(|one| one.to_string()).collect();
-            format!("{path} is {got}, expected {} (type)", want.join(" or "))
+            let expected: Vec<String> = want.iter().map(|json_type| json_type.to_string()).collect();
+            format!("{path} is {got}, expected {} (type)", expected.join(" or "))
         }
         ErrorKind::Required { want } => {
-            format!("{path}.{} is missing (required)", first(want.first().copied()))
+            format!("{path}.{} is missing (required)", shorten(want.first().copied()))
         }
         ErrorKind::AdditionalProperties { got } => {
-            let name = first(got.first().map(|name| &**name));
+            let name = shorten(got.first().map(|name| &**name));
             format!("{path}.{name} is not allowed (additionalProperties)")
         }
         ErrorKind::Format { want, .. } => format!("{path} is no {want} (format)"),
         kind => match kind.keyword_path() {
-            Some(rule) => format!("{path} breaks the rule `{}`", rule.keyword),
+            Some(keyword_path) => format!("{path} breaks the rule `{}`", keyword_path.keyword),
             None => format!("{path} is not allowed"),
         },
     }
@@ -43,44 +43,44 @@ pub(super) fn of(error: &ValidationError<'_, '_>) -> String {
 /// was closest to matching.
 ///
 /// Ties are broken deterministically, so the same response always produces the same message.
-fn cause<'e, 's, 'v>(error: &'e ValidationError<'s, 'v>) -> &'e ValidationError<'s, 'v> {
+fn most_specific_cause<'e, 's, 'v>(error: &'e ValidationError<'s, 'v>) -> &'e ValidationError<'s, 'v> {
     let depth = |error: &ValidationError<'_, '_>| error.instance_location.tokens.len();
-    let is_choice = matches!(error.kind, ErrorKind::AnyOf | ErrorKind::OneOf(_));
-    let causes = || error.causes.iter().filter(|one| !super::rounding::explains(one));
+    let is_union = matches!(error.kind, ErrorKind::AnyOf | ErrorKind::OneOf(_));
+    let causes = || error.causes.iter().filter(|child| !super::rounding::is_rounding_error(child));
 
-    let distance = |one| if is_choice { wrong_tags(one, depth(error) + 1) } else { 0 };
-    let least = causes().map(distance).min();
+    let distance = |child| if is_union { count_tag_mismatches(child, depth(error) + 1) } else { 0 };
+    let min_distance = causes().map(distance).min();
     let nearest =
-        causes().filter(|one| Some(distance(one)) == least).map(cause).min_by_key(|one| {
+        causes().filter(|child| Some(distance(child)) == min_distance).map(most_specific_cause).min_by_key(|child| {
             (
-                std::cmp::Reverse(depth(one)),
-                matches!(one.kind, ErrorKind::Type { .. }),
-                one.schema_url,
+                std::cmp::Reverse(depth(child)),
+                matches!(child.kind, ErrorKind::Type { .. }),
+                child.schema_url,
             )
         });
 
-    let says_more = |one: &&ValidationError<'_, '_>| {
-        !is_choice || depth(one) > depth(error) || !matches!(one.kind, ErrorKind::Type { .. })
+    let is_more_informative = |child: &&ValidationError<'_, '_>| {
+        !is_union || depth(child) > depth(error) || !matches!(child.kind, ErrorKind::Type { .. })
     };
-    nearest.filter(says_more).unwrap_or(error)
+    nearest.filter(is_more_informative).unwrap_or(error)
 }
 
 /// Counts the discriminator fields at `depth`, such as `kind`, that differ from their only allowed
 /// value. A mismatch suggests that the response was meant for another branch of the union.
-fn wrong_tags(error: &ValidationError<'_, '_>, depth: usize) -> usize {
+fn count_tag_mismatches(error: &ValidationError<'_, '_>, depth: usize) -> usize {
     let is_tag = match &error.kind {
         ErrorKind::Const { .. } => true,
         ErrorKind::Enum { want } => want.len() == 1,
         _ => false,
     };
 
-    let below = error.causes.iter().map(|one| wrong_tags(one, depth));
+    let child_counts = error.causes.iter().map(|child| count_tag_mismatches(child, depth));
     match error.instance_location.tokens.len() {
-        own if own > depth => 0,
-        own if is_tag => usize::from(own == depth),
+        error_depth if error_depth > depth => 0,
+        error_depth if is_tag => usize::from(error_depth == depth),
         _ if matches!(error.kind, ErrorKind::AnyOf | ErrorKind::OneOf(_)) => {
-            below.min().unwrap_or(0)
+            child_counts.min().unwrap_or(0)
         }
-        _ => below.sum(),
+        _ => child_counts.sum(),
     }
 }

@@ -10,17 +10,17 @@ mod rounding;
 mod work;
 
 use crate::failure::Observed;
-use crate::limits::{SCHEMA_BYTES, SCHEMA_STEPS};
+use crate::limits::{MAX_SCHEMA_BYTES, MAX_SCHEMA_STEPS};
 use boon::{CompileError, Compiler, SchemaIndex, Schemas, SchemeUrlLoader};
 pub(crate) use keywords::unknown_keywords;
 pub use patterns::is_pattern;
 use serde_json::Value;
-use work::{Bound, Graph};
+use work::{CostBound, SchemaGraph};
 
 /// The URI under which the schema is registered with the compiler. It is never fetched.
-const LOCATION: &str = "urn:hyperverge:schema";
+const SCHEMA_URI: &str = "urn:hyperverge:schema";
 /// Maximum number of characters of a schema to quote in an error message.
-const SHOWN_CHARS: usize = 120;
+const MAX_EXCERPT_CHARS: usize = 120;
 
 /// Setting this root keyword to `true` enforces `format`, which has been only an annotation since
 /// draft 2019-09.
@@ -32,10 +32,10 @@ pub(crate) fn checks_formats(source: &Value) -> bool {
 
 /// An error compiling a schema. The message is worded to follow a field name.
 #[derive(Debug, Clone, PartialEq, Eq, thiserror::Error)]
-pub enum SchemaRule {
+pub enum SchemaError {
     #[error("must be a JSON Schema, written as an object")]
     NotAnObject,
-    #[error("must be at most {SCHEMA_BYTES} bytes as JSON")]
+    #[error("must be at most {MAX_SCHEMA_BYTES} bytes as JSON")]
     TooLarge,
     #[error("must only refer to its own parts, as in `#/$defs/order`, but has `{0}`")]
     Reference(String),
@@ -55,8 +55,8 @@ pub enum SchemaRule {
 pub struct Schema {
     compiled: Schemas,
     root: SchemaIndex,
-    graph: Graph,
-    bound: Option<Bound>,
+    graph: SchemaGraph,
+    cost_bound: Option<CostBound>,
 }
 
 impl std::fmt::Debug for Schema {
@@ -67,14 +67,14 @@ impl std::fmt::Debug for Schema {
 
 impl Schema {
     /// Compiles `source`, defaulting to draft 2020-12 if it has no `$schema`.
-    pub fn compile(source: &Value) -> Result<Self, SchemaRule> {
+    pub fn compile(source: &Value) -> Result<Self, SchemaError> {
         if !source.is_object() {
-            return Err(SchemaRule::NotAnObject);
+            return Err(SchemaError::NotAnObject);
         }
-        if source.to_string().len() > SCHEMA_BYTES {
-            return Err(SchemaRule::TooLarge);
+        if source.to_string().len() > MAX_SCHEMA_BYTES {
+            return Err(SchemaError::TooLarge);
         }
-        let graph = Graph::new(source)?;
+        let graph = SchemaGraph::new(source)?;
 
         let (mut compiler, mut compiled) = (Compiler::new(), Schemas::new());
         // Replace the default loader, which can read local files.
@@ -84,38 +84,44 @@ impl Schema {
         }
 
         let root = stacker::grow(work::STACK_BYTES, || {
-            compiler.add_resource(LOCATION, source.clone()).map_err(invalid)?;
-            compiler.compile(LOCATION, &mut compiled).map_err(invalid)
+            compiler.add_resource(SCHEMA_URI, source.clone()).map_err(map_compile_error)?;
+            compiler.compile(SCHEMA_URI, &mut compiled).map_err(map_compile_error)
         })?;
-        Ok(Self { compiled, root, bound: graph.bound(), graph })
+        Ok(Self { compiled, root, cost_bound: graph.cost_bound(), graph })
     }
 
     /// Validates `instance`. The error message includes the path and the violated keyword, but
     /// never the value.
-    pub fn judge(&self, answer: &Value) -> Result<(), String> {
-        self.judge_parsed(answer, usize::MAX, SCHEMA_STEPS)
+    pub fn validate(&self, instance: &Value) -> Result<(), String> {
+        self.validate_with_budget(instance, usize::MAX, MAX_SCHEMA_STEPS)
     }
+
+#[deprecated(note = "renamed to `validate`")]
+pub fn judge(&self, instance: &Value) -> Result<(), String> { self.validate(instance) }
 
     /// Like [`Self::validate`], but limited to `max_steps`.
     ///
     /// `source_len` is an upper bound on the length of the instance's JSON text, which enables a
     /// fast path for small responses.
-    pub fn judge_parsed(&self, answer: &Value, bytes: usize, steps: u64) -> Result<(), String> {
-        self.verify(answer, bytes, steps).map_err(|violation| violation.to_string())
+    pub fn validate_with_budget(&self, instance: &Value, source_len: usize, max_steps: u64) -> Result<(), String> {
+        self.verify(instance, source_len, max_steps).map_err(|violation| violation.to_string())
     }
 
-    /// Like [`Self::judge_parsed`], but returns a structured error.
+#[deprecated(note = "renamed to `validate_with_budget`")]
+pub fn judge_parsed(&self, instance: &Value, source_len: usize, max_steps: u64) -> Result<(), String> { self.validate_with_budget(instance, source_len, max_steps) }
+
+    /// Like [`Self::validate_with_budget`], but returns a structured error.
     pub fn verify(&self, answer: &Value, bytes: usize, steps: u64) -> Result<(), Observed> {
-        let depth = self.bound.and_then(|bound| bound.depth_for(bytes));
-        let Some(depth) = depth.or_else(|| self.graph.depth_of(answer, steps)) else {
+        let depth = self.cost_bound.and_then(|bound| bound.depth_for(bytes));
+        let Some(depth) = depth.or_else(|| self.graph.validation_depth(answer, steps)) else {
             let problem = format!("is too large for the schema: given up after {steps} steps");
             return Err(Observed::SchemaViolation { problem });
         };
 
-        stacker::maybe_grow(depth * work::FRAME_BYTES, work::STACK_BYTES, || {
+        stacker::maybe_grow(depth * work::STACK_FRAME_BYTES, work::STACK_BYTES, || {
             match self.compiled.validate(answer, self.root) {
-                Err(error) if !rounding::explains(&error) => {
-                    let problem = format!("breaks the schema: {}", message::of(&error));
+                Err(error) if !rounding::is_rounding_error(&error) => {
+                    let problem = format!("breaks the schema: {}", message::describe_error(&error));
                     Err(Observed::SchemaViolation { problem })
                 }
                 _ => Ok(()),
@@ -124,12 +130,16 @@ impl Schema {
     }
 }
 
-fn invalid(error: CompileError) -> SchemaRule {
-    SchemaRule::Invalid(match &error {
-        CompileError::ValidationError { src, .. } => message::of(src),
+fn map_compile_error(error: CompileError) -> SchemaError {
+    SchemaError::Invalid(match &error {
+        CompileError::ValidationError { src, .. } => message::describe_error(src),
         CompileError::UnsupportedUrlScheme { .. } | CompileError::UnsupportedDraft { .. } => {
             "`$schema` must name draft 4, 6, 7, 2019-09 or 2020-12".to_owned()
         }
-        _ => crate::redaction::excerpt(&error.to_string(), SHOWN_CHARS),
+        _ => crate::redaction::excerpt(&error.to_string(), MAX_EXCERPT_CHARS),
     })
 }
+
+// Aliases that keep code written for earlier releases compiling.
+#[doc(hidden)]
+pub use self::{SchemaError as SchemaRule};

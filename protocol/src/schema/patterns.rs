@@ -1,8 +1,8 @@
 //! Limits on the regular expressions in a schema.
 
-use super::{SHOWN_CHARS, Schema, SchemaRule};
-use crate::limits::PATTERNS_COMPILED_BYTES;
-use crate::pattern::{Pattern, PatternRule};
+use super::{MAX_EXCERPT_CHARS, Schema, SchemaError};
+use crate::limits::MAX_TOTAL_COMPILED_PATTERN_BYTES;
+use crate::pattern::{Pattern, PatternError};
 use crate::redaction::excerpt;
 
 /// Returns `true` if `source` is allowed as a schema's `pattern`.
@@ -17,7 +17,7 @@ pub(super) struct PatternBudget(usize);
 impl PatternBudget {
     /// Charges a pattern to the budget, and returns its matching cost in steps per 32 bytes of
     /// input.
-    pub(super) fn add(&mut self, source: &str) -> Result<u64, SchemaRule> {
+    pub(super) fn add(&mut self, source: &str) -> Result<u64, SchemaError> {
         // Replace `\w`, `\d` and `\s` before measuring. They are ASCII-only in JSON Schema, and so
         // compile much smaller than their Unicode versions.
         let ascii = ['w', 'd', 's', 'W', 'D', 'S']
@@ -25,13 +25,13 @@ impl PatternBudget {
             .fold(source.to_owned(), |text, class| text.replace(&format!("\\{class}"), r"\x30"));
         let pattern = match Pattern::parse(&ascii) {
             Ok(pattern) => pattern,
-            Err(PatternRule::Length) if source.is_empty() => return Ok(1),
-            Err(_) => return Err(SchemaRule::Pattern(excerpt(source, SHOWN_CHARS))),
+            Err(PatternError::Length) if source.is_empty() => return Ok(1),
+            Err(_) => return Err(SchemaError::Pattern(excerpt(source, MAX_EXCERPT_CHARS))),
         };
 
         self.0 += pattern.compiled_bytes();
-        if self.0 > PATTERNS_COMPILED_BYTES {
-            return Err(SchemaRule::Pattern(excerpt(source, SHOWN_CHARS)));
+        if self.0 > MAX_TOTAL_COMPILED_PATTERN_BYTES {
+            return Err(SchemaError::Pattern(excerpt(source, MAX_EXCERPT_CHARS)));
         }
 
         // Discount the worst case, because the engine rarely has all its states active at once.

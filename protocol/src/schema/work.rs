@@ -4,182 +4,182 @@
 //! that every subschema that could apply does apply.
 
 use super::patterns::PatternBudget;
-use super::{SHOWN_CHARS, SchemaRule};
-use crate::limits::{SCHEMA_DEPTH, SCHEMA_STEPS};
+use super::{MAX_EXCERPT_CHARS, SchemaError};
+use crate::limits::{MAX_SCHEMA_DEPTH, MAX_SCHEMA_STEPS};
 use crate::redaction::excerpt;
 use percent_encoding::percent_decode_str;
 use serde_json::Value;
 use std::collections::BTreeMap;
 
 /// Stack space that the validator needs per nesting level in an unoptimised build.
-pub(super) const FRAME_BYTES: usize = 24 * 1024;
-pub(super) const STACK_BYTES: usize = 2 * SCHEMA_DEPTH * FRAME_BYTES;
+pub(super) const STACK_FRAME_BYTES: usize = 24 * 1024;
+pub(super) const STACK_BYTES: usize = 2 * MAX_SCHEMA_DEPTH * STACK_FRAME_BYTES;
 
 /// Maximum schema depth for which a [`CostBound`] is computed. A deeper bound would reserve too
 /// much stack for every response.
-const BOUND_DEPTH: usize = 32;
+const MAX_BOUND_DEPTH: usize = 32;
 
 /// Keywords whose subschemas apply to the same value as their parent.
-const SAME: [&str; 7] = ["allOf", "anyOf", "oneOf", "not", "if", "then", "else"];
+const IN_PLACE_KEYWORDS: [&str; 7] = ["allOf", "anyOf", "oneOf", "not", "if", "then", "else"];
 /// Keywords whose subschemas apply to each property of an object.
-const FIELDS: [&str; 2] = ["unevaluatedProperties", "propertyNames"];
+const PROPERTY_KEYWORDS: [&str; 2] = ["unevaluatedProperties", "propertyNames"];
 /// Keywords whose subschemas apply to each item of an array.
-const ITEMS: [&str; 5] =
+const ITEM_KEYWORDS: [&str; 5] =
     ["items", "prefixItems", "additionalItems", "unevaluatedItems", "contains"];
 /// Dynamic references, which are rejected because their target depends on the evaluation path.
-const DYNAMIC: [&str; 2] = ["$dynamicRef", "$recursiveRef"];
+const DYNAMIC_REF_KEYWORDS: [&str; 2] = ["$dynamicRef", "$recursiveRef"];
 
 /// A subschema. Its children are stored as indices into the [`SchemaGraph`].
 #[derive(Debug, Default)]
 struct Node {
-    steps: u64,
+    base_steps: u64,
     /// Cost per 32 bytes of a string value or property name.
     text_steps: u64,
-    same: Vec<usize>,
-    named: BTreeMap<String, usize>,
-    unnamed: Option<usize>,
-    fields: Vec<usize>,
-    items: Vec<usize>,
+    in_place: Vec<usize>,
+    properties: BTreeMap<String, usize>,
+    additional_properties: Option<usize>,
+    per_property: Vec<usize>,
+    per_item: Vec<usize>,
 }
 
 /// All subschemas reachable from the root, which is at index 0.
 #[derive(Debug)]
-pub(super) struct Graph(Vec<Node>);
+pub(super) struct SchemaGraph(Vec<Node>);
 
 /// An upper bound on the cost of validating any response, which lets small responses skip step
 /// counting.
 #[derive(Debug, Clone, Copy)]
-pub(super) struct Bound {
+pub(super) struct CostBound {
     steps_per_byte: u64,
     depth: usize,
 }
 
-impl Bound {
+impl CostBound {
     /// Returns the maximum validation depth, or `None` if `bytes` of JSON could exceed the step
     /// budget.
     pub(super) fn depth_for(self, bytes: usize) -> Option<usize> {
-        (self.steps_per_byte.saturating_mul(bytes as u64) <= SCHEMA_STEPS).then_some(self.depth)
+        (self.steps_per_byte.saturating_mul(bytes as u64) <= MAX_SCHEMA_STEPS).then_some(self.depth)
     }
 }
 
-struct Builder<'a> {
+struct GraphBuilder<'a> {
     root: &'a Value,
-    found: Vec<&'a Value>,
+    subschemas: Vec<&'a Value>,
     /// Maps each subschema's memory address to its index.
-    positions: BTreeMap<*const Value, usize>,
+    indices: BTreeMap<*const Value, usize>,
     patterns: PatternBudget,
     /// Whether the schema has a nested `$id`, which changes how the validator resolves references.
     has_inner_id: bool,
 }
 
-impl Graph {
-    pub(super) fn new(root: &Value) -> Result<Self, SchemaRule> {
-        let is_draft_4 = root["$schema"].as_str().is_some_and(|it| it.contains("draft-04"));
+impl SchemaGraph {
+    pub(super) fn new(root: &Value) -> Result<Self, SchemaError> {
+        let is_draft_4 = root["$schema"].as_str().is_some_and(|uri| uri.contains("draft-04"));
         let has_inner_id = has_inner_id(root, if is_draft_4 { "id" } else { "$id" });
-        let (found, positions, patterns) = (Vec::new(), BTreeMap::new(), PatternBudget::default());
-        let mut builder = Builder { root, found, positions, patterns, has_inner_id };
-        builder.position(root);
+        let (subschemas, indices, patterns) = (Vec::new(), BTreeMap::new(), PatternBudget::default());
+        let mut builder = GraphBuilder { root, subschemas, indices, patterns, has_inner_id };
+        builder.intern(root);
 
         let mut nodes = Vec::new();
-        while let Some(schema) = builder.found.get(nodes.len()).copied() {
-            nodes.push(builder.node(schema)?);
+        while let Some(schema) = builder.subschemas.get(nodes.len()).copied() {
+            nodes.push(builder.build_node(schema)?);
         }
 
         // Walk every subschema with `null` to detect reference cycles, and schemas that are too
         // expensive even for the smallest response.
-        let (graph, mut walk) = (Self(nodes), Walk::within(SCHEMA_STEPS));
-        let ends = (0..graph.0.len()).try_for_each(|at| walk.visit(&graph, at, &Value::Null, 0));
-        ends.map(|()| graph).ok_or(SchemaRule::TooMuchWork)
+        let (graph, mut counter) = (Self(nodes), StepCounter::new(MAX_SCHEMA_STEPS));
+        let completed = (0..graph.0.len()).try_for_each(|index| counter.visit(&graph, index, &Value::Null, 0));
+        completed.map(|()| graph).ok_or(SchemaError::TooMuchWork)
     }
 
     /// Returns the nesting depth reached when validating `value`, or `None` if that could exceed
     /// `max_steps`.
-    pub(super) fn depth_of(&self, value: &Value, steps: u64) -> Option<usize> {
-        let mut walk = Walk::within(steps);
-        walk.visit(self, 0, value, 0).map(|()| walk.deepest + 1)
+    pub(super) fn validation_depth(&self, value: &Value, max_steps: u64) -> Option<usize> {
+        let mut counter = StepCounter::new(max_steps);
+        counter.visit(self, 0, value, 0).map(|()| counter.max_depth_seen + 1)
     }
 
     /// Computes the schema's cost bound. Returns `None` if the schema is recursive or deeply
     /// nested.
-    pub(super) fn bound(&self) -> Option<Bound> {
-        self.bound_of(0, BOUND_DEPTH, &mut vec![None; self.0.len()])
+    pub(super) fn cost_bound(&self) -> Option<CostBound> {
+        self.node_cost_bound(0, MAX_BOUND_DEPTH, &mut vec![None; self.0.len()])
     }
 
-    fn bound_of(&self, at: usize, levels: usize, known: &mut [Option<Bound>]) -> Option<Bound> {
-        if let Some(bound) = known[at] {
-            return (bound.depth <= levels).then_some(bound);
+    fn node_cost_bound(&self, index: usize, remaining_depth: usize, cache: &mut [Option<CostBound>]) -> Option<CostBound> {
+        if let Some(bound) = cache[index] {
+            return (bound.depth <= remaining_depth).then_some(bound);
         }
 
-        let (node, levels, mut deepest) = (&self.0[at], levels.checked_sub(1)?, 0);
-        let mut sum = |all: &[usize]| {
-            all.iter().try_fold(0_u64, |sum, at| {
-                let below = self.bound_of(*at, levels, known)?;
-                deepest = deepest.max(below.depth);
-                sum.checked_add(below.steps_per_byte)
+        let (node, remaining_depth, mut max_depth) = (&self.0[index], remaining_depth.checked_sub(1)?, 0);
+        let mut total_cost = |children: &[usize]| {
+            children.iter().try_fold(0_u64, |sum, child| {
+                let child_bound = self.node_cost_bound(*child, remaining_depth, cache)?;
+                max_depth = max_depth.max(child_bound.depth);
+                sum.checked_add(child_bound.steps_per_byte)
             })
         };
 
-        let mut field = 0;
-        for at in node.named.values().chain(&node.unnamed) {
-            field = field.max(sum(&[*at])?);
+        let mut property_cost = 0;
+        for child in node.properties.values().chain(&node.additional_properties) {
+            property_cost = property_cost.max(total_cost(&[*child])?);
         }
-        field = field.checked_add(sum(&node.fields)?)?;
+        property_cost = property_cost.checked_add(total_cost(&node.per_property)?)?;
 
         // Take the maximum, because each byte belongs to only one of: the value itself, a property
         // or an item.
-        let costliest = (node.steps + node.text_steps).max(field).max(sum(&node.items)?);
-        let steps_per_byte = costliest.checked_add(sum(&node.same)?)?;
-        known[at] = Some(Bound { steps_per_byte, depth: deepest + 1 });
-        known[at]
+        let max_cost = (node.base_steps + node.text_steps).max(property_cost).max(total_cost(&node.per_item)?);
+        let steps_per_byte = max_cost.checked_add(total_cost(&node.in_place)?)?;
+        cache[index] = Some(CostBound { steps_per_byte, depth: max_depth + 1 });
+        cache[index]
     }
 }
 
-impl<'a> Builder<'a> {
-    fn position(&mut self, schema: &'a Value) -> usize {
-        *self.positions.entry(std::ptr::from_ref(schema)).or_insert_with(|| {
-            self.found.push(schema);
-            self.found.len() - 1
+impl<'a> GraphBuilder<'a> {
+    fn intern(&mut self, schema: &'a Value) -> usize {
+        *self.indices.entry(std::ptr::from_ref(schema)).or_insert_with(|| {
+            self.subschemas.push(schema);
+            self.subschemas.len() - 1
         })
     }
 
     /// Returns the indices of the subschemas under `keywords`, each of which may hold a schema or
     /// an array of schemas.
-    fn below(&mut self, schema: &'a Value, keywords: &[&str]) -> Vec<usize> {
+    fn intern_children(&mut self, schema: &'a Value, keywords: &[&str]) -> Vec<usize> {
         let values = keywords.iter().filter_map(|keyword| schema.get(keyword));
-        let all =
-            values.flat_map(|it| it.as_array().map_or(std::slice::from_ref(it), Vec::as_slice));
-        all.map(|one| self.position(one)).collect()
+        let children =
+            values.flat_map(|value| value.as_array().map_or(std::slice::from_ref(value), Vec::as_slice));
+        children.map(|child| self.intern(child)).collect()
     }
 
-    fn node(&mut self, schema: &'a Value) -> Result<Node, SchemaRule> {
-        if let Some(keyword) = DYNAMIC.into_iter().find(|keyword| schema.get(keyword).is_some()) {
-            return Err(SchemaRule::Keyword(keyword));
+    fn build_node(&mut self, schema: &'a Value) -> Result<Node, SchemaError> {
+        if let Some(keyword) = DYNAMIC_REF_KEYWORDS.into_iter().find(|keyword| schema.get(keyword).is_some()) {
+            return Err(SchemaError::Keyword(keyword));
         }
 
         let entries = |keyword: &str| schema[keyword].as_object().into_iter().flatten();
-        let listed = |keyword: &str| schema[keyword].as_array().map_or(0, Vec::len) as u64;
+        let array_len = |keyword: &str| schema[keyword].as_array().map_or(0, Vec::len) as u64;
         let mut node = Node {
-            steps: 2 + (listed("enum") + listed("required")) / 8,
+            base_steps: 2 + (array_len("enum") + array_len("required")) / 8,
             text_steps: 1,
-            same: self.below(schema, &SAME),
-            named: entries("properties")
-                .map(|(name, it)| (name.clone(), self.position(it)))
+            in_place: self.intern_children(schema, &IN_PLACE_KEYWORDS),
+            properties: entries("properties")
+                .map(|(name, child)| (name.clone(), self.intern(child)))
                 .collect(),
-            unnamed: schema.get("additionalProperties").map(|it| self.position(it)),
-            fields: self.below(schema, &FIELDS),
-            items: self.below(schema, &ITEMS),
+            additional_properties: schema.get("additionalProperties").map(|child| self.intern(child)),
+            per_property: self.intern_children(schema, &PROPERTY_KEYWORDS),
+            per_item: self.intern_children(schema, &ITEM_KEYWORDS),
         };
 
         let dependent = entries("dependentSchemas").chain(entries("dependencies"));
-        node.same.extend(dependent.map(|(_, it)| self.position(it)));
+        node.in_place.extend(dependent.map(|(_, child)| self.intern(child)));
         if let Some(reference) = schema["$ref"].as_str() {
             let target = self.resolve(reference)?;
-            node.same.push(self.position(target));
+            node.in_place.push(self.intern(target));
         }
 
-        for (pattern, below) in entries("patternProperties") {
+        for (pattern, child) in entries("patternProperties") {
             node.text_steps += self.patterns.add(pattern)?;
-            node.fields.push(self.position(below));
+            node.per_property.push(self.intern(child));
         }
         if let Some(pattern) = schema["pattern"].as_str() {
             node.text_steps += self.patterns.add(pattern)?;
@@ -188,66 +188,66 @@ impl<'a> Builder<'a> {
         // `uniqueItems` reads every nested value. Model this with a `null` subschema that recurses
         // into all properties and items.
         if schema["uniqueItems"] == true {
-            static ANYTHING: Value = Value::Null;
-            let anything = self.position(&ANYTHING);
-            node.items.push(anything);
+            static VISIT_ALL: Value = Value::Null;
+            let index = self.intern(&VISIT_ALL);
+            node.per_item.push(index);
         }
         if schema.is_null() {
-            let own = self.position(schema);
-            (node.fields, node.items) = (vec![own], vec![own]);
+            let index = self.intern(schema);
+            (node.per_property, node.per_item) = (vec![index], vec![index]);
         }
         Ok(node)
     }
 
-    fn resolve(&self, reference: &str) -> Result<&'a Value, SchemaRule> {
+    fn resolve(&self, reference: &str) -> Result<&'a Value, SchemaError> {
         let pointer =
-            reference.strip_prefix('#').map(|it| percent_decode_str(it).decode_utf8_lossy());
+            reference.strip_prefix('#').map(|fragment| percent_decode_str(fragment).decode_utf8_lossy());
         let target = pointer.and_then(|pointer| self.root.pointer(&pointer));
         match target {
-            _ if self.has_inner_id => Err(SchemaRule::InnerId),
+            _ if self.has_inner_id => Err(SchemaError::InnerId),
             Some(target) => Ok(target),
-            None => Err(SchemaRule::Reference(excerpt(reference, SHOWN_CHARS))),
+            None => Err(SchemaError::Reference(excerpt(reference, MAX_EXCERPT_CHARS))),
         }
     }
 }
 
 fn has_inner_id(value: &Value, keyword: &str) -> bool {
     let fields = value.as_object().into_iter().flat_map(|fields| fields.values());
-    let mut below = fields.chain(value.as_array().into_iter().flatten());
-    let is_id = |it: &Value| it[keyword].as_str().is_some_and(|id| !id.starts_with('#'));
-    below.any(|it| is_id(it) || has_inner_id(it, keyword))
+    let mut children = fields.chain(value.as_array().into_iter().flatten());
+    let has_id = |child: &Value| child[keyword].as_str().is_some_and(|id| !id.starts_with('#'));
+    children.any(|child| has_id(child) || has_inner_id(child, keyword))
 }
 
-struct Walk {
+struct StepCounter {
     steps: u64,
-    most_steps: u64,
-    deepest: usize,
+    max_steps: u64,
+    max_depth_seen: usize,
 }
 
-impl Walk {
-    fn within(most_steps: u64) -> Self {
-        Self { steps: 0, most_steps, deepest: 0 }
+impl StepCounter {
+    fn new(max_steps: u64) -> Self {
+        Self { steps: 0, max_steps, max_depth_seen: 0 }
     }
 
-    fn visit(&mut self, graph: &Graph, at: usize, value: &Value, depth: usize) -> Option<()> {
-        let node = &graph.0[at];
+    fn visit(&mut self, graph: &SchemaGraph, index: usize, value: &Value, depth: usize) -> Option<()> {
+        let node = &graph.0[index];
         let string_cost = |string: &str| node.text_steps * string.len() as u64 / 32;
-        self.steps += node.steps + value.as_str().map_or(0, string_cost);
-        self.deepest = self.deepest.max(depth);
-        if self.steps > self.most_steps || depth >= SCHEMA_DEPTH {
+        self.steps += node.base_steps + value.as_str().map_or(0, string_cost);
+        self.max_depth_seen = self.max_depth_seen.max(depth);
+        if self.steps > self.max_steps || depth >= MAX_SCHEMA_DEPTH {
             return None;
         }
 
-        node.same.iter().try_for_each(|at| self.visit(graph, *at, value, depth + 1))?;
+        node.in_place.iter().try_for_each(|child| self.visit(graph, *child, value, depth + 1))?;
         for (name, field) in value.as_object().into_iter().flatten() {
             self.steps += node.text_steps + string_cost(name);
-            let own = node.named.get(name).or(node.unnamed.as_ref());
-            let mut all = own.into_iter().chain(&node.fields);
-            all.try_for_each(|at| self.visit(graph, *at, field, depth + 1))?;
+            let property_schema = node.properties.get(name).or(node.additional_properties.as_ref());
+            let mut children = property_schema.into_iter().chain(&node.per_property);
+            children.try_for_each(|child| self.visit(graph, *child, field, depth + 1))?;
         }
-        for at in &node.items {
+        for child in &node.per_item {
             let mut items = value.as_array().into_iter().flatten();
-            items.try_for_each(|item| self.visit(graph, *at, item, depth + 1))?;
+            items.try_for_each(|item| self.visit(graph, *child, item, depth + 1))?;
         }
         Some(())
     }
@@ -259,18 +259,18 @@ mod tests {
     use serde_json::json;
 
     #[test]
-    fn a_bound_is_never_below_the_counted_work() {
+    fn cost_bound_never_underestimates() {
         let twice = |schema: Value| json!({ "allOf": [schema, schema] });
-        let text = json!({ "pattern": "^(a|b){1,50}c$" });
+        let pattern_schema = json!({ "pattern": "^(a|b){1,50}c$" });
         let schemas = [
             json!({}),
-            twice(twice(text.clone())),
+            twice(twice(pattern_schema.clone())),
             twice(json!({ "items": twice(json!({ "items": {}, "contains": twice(json!({})) })) })),
-            json!({ "properties": { "a": twice(text.clone()) }, "additionalProperties": {} }),
-            json!({ "patternProperties": { "": twice(text.clone()), "a{9}": text } }),
+            json!({ "properties": { "a": twice(pattern_schema.clone()) }, "additionalProperties": {} }),
+            json!({ "patternProperties": { "": twice(pattern_schema.clone()), "a{9}": pattern_schema } }),
         ];
         let long = "a".repeat(1_000);
-        let answers = [
+        let instances = [
             json!(0),
             json!(long),
             json!(vec![0; 100]),
@@ -280,20 +280,20 @@ mod tests {
         ];
 
         for schema in &schemas {
-            let graph = Graph::new(schema).unwrap();
-            let bound = graph.bound().unwrap();
-            for answer in &answers {
-                let mut walk = Walk::within(SCHEMA_STEPS);
-                walk.visit(&graph, 0, answer, 0).unwrap();
-                let most = bound.steps_per_byte * answer.to_string().len() as u64;
-                assert!(walk.steps <= most && walk.deepest < bound.depth, "{schema} {answer}");
+            let graph = SchemaGraph::new(schema).unwrap();
+            let bound = graph.cost_bound().unwrap();
+            for instance in &instances {
+                let mut counter = StepCounter::new(MAX_SCHEMA_STEPS);
+                counter.visit(&graph, 0, instance, 0).unwrap();
+                let max_steps = bound.steps_per_byte * instance.to_string().len() as u64;
+                assert!(counter.steps <= max_steps && counter.max_depth_seen < bound.depth, "{schema} {instance}");
             }
         }
     }
 
     #[test]
-    fn long_answers_and_recursive_schemas_are_counted() {
-        let bound = |schema: Value| Graph::new(&schema).unwrap().bound();
+    fn cost_bound_excludes_large_inputs_and_recursive_schemas() {
+        let bound = |schema: Value| SchemaGraph::new(&schema).unwrap().cost_bound();
         let list = bound(json!({ "items": { "type": "integer" } })).unwrap();
         assert_eq!(list.depth_for(10_000), Some(2));
         assert_eq!(list.depth_for(1_000_000), None);

@@ -4,30 +4,30 @@
 use hyperverge_protocol::expression::{Expression, Facts};
 use hyperverge_protocol::monitor::{Kind, MonitorSpec};
 use hyperverge_protocol::outcome::{Observation, Outcome};
-use hyperverge_protocol::schema::{Schema, SchemaRule};
+use hyperverge_protocol::schema::{Schema, SchemaError};
 use serde_json::{Value, json};
 
-fn monitor(mut fields: Value) -> Result<MonitorSpec, Vec<String>> {
+fn parse_monitor(mut fields: Value) -> Result<MonitorSpec, Vec<String>> {
     fields["name"] = json!("shop");
     fields
         .as_object_mut()
         .expect("an object")
         .entry("target")
         .or_insert(json!("https://a.example/"));
-    let read = MonitorSpec::from_json(fields.to_string().as_bytes());
-    read.map_err(|problems| problems.into_iter().map(|one| one.field).collect())
+    let result = MonitorSpec::from_json(fields.to_string().as_bytes());
+    result.map_err(|problems| problems.into_iter().map(|problem| problem.field).collect())
 }
 
-fn flow(steps: Value) -> Value {
+fn flow_monitor(steps: Value) -> Value {
     json!({ "kind": "flow", "flow": { "steps": steps } })
 }
 
 #[test]
-fn only_monitors_with_new_options_need_new_agents() {
+fn apis_capability_is_required_only_for_newer_options() {
     let oauth2 = json!({ "token_url": "https://b.example/", "client_id": "a", "client_secret": "b", "scopes": "x y" });
-    let take = json!({ "name": "a", "path": "/", "take": { "uuid": "response.body" } });
+    let capture_step = json!({ "name": "a", "path": "/", "take": { "uuid": "response.body" } });
 
-    for (fields, needs) in [
+    for (fields, is_required) in [
         (json!({ "http": { "auth": { "oauth2": oauth2 } } }), true),
         (json!({ "kind": "websocket", "http": { "auth": { "bearer": "a" } } }), true),
         (
@@ -38,28 +38,28 @@ fn only_monitors_with_new_options_need_new_agents() {
         (json!({ "warn": { "schema": { "const": null } } }), true),
         (json!({ "measure": { "size": "response.size" } }), true),
         (json!({ "assert": ["now > timestamp(0)"] }), true),
-        (flow(json!([{ "name": "a", "path": "/{{uuid}}" }])), true),
-        (flow(json!([take, { "name": "b", "path": "/{{uuid}}" }])), false),
+        (flow_monitor(json!([{ "name": "a", "path": "/{{uuid}}" }])), true),
+        (flow_monitor(json!([capture_step, { "name": "b", "path": "/{{uuid}}" }])), false),
         (json!({ "http": { "method": "POST", "body": "{{uuid}}" } }), false),
         (json!({ "assert": ["[1].all(now, now > 0)"] }), false),
     ] {
-        assert_eq!(monitor(fields.clone()).unwrap().needs().contains("apis:1"), needs, "{fields}");
+        assert_eq!(parse_monitor(fields.clone()).unwrap().required_capabilities().contains("apis:1"), is_required, "{fields}");
     }
 }
 
 #[test]
-fn mistakes_name_their_field() {
-    let step = |more: Value| {
+fn validation_errors_identify_field() {
+    let flow_with_step = |overrides: Value| {
         let mut step = json!({ "name": "a", "path": "/" });
-        step.as_object_mut().unwrap().extend(more.as_object().unwrap().clone());
-        flow(json!([step]))
+        step.as_object_mut().unwrap().extend(overrides.as_object().unwrap().clone());
+        flow_monitor(json!([step]))
     };
 
     for (fields, field) in [
-        (step(json!({ "url": "https://b.example/" })), "flow.steps[0].path"),
-        (step(json!({ "path": "", "url": "https://{{uuid}}.example/" })), "flow.steps[0].url"),
-        (step(json!({ "assert": ["values.id == 1"] })), "flow.steps[0].assert[0]"),
-        (step(json!({ "until": "true", "every": "1m" })), "flow.steps[0].every"),
+        (flow_with_step(json!({ "url": "https://b.example/" })), "flow.steps[0].path"),
+        (flow_with_step(json!({ "path": "", "url": "https://{{uuid}}.example/" })), "flow.steps[0].url"),
+        (flow_with_step(json!({ "assert": ["values.id == 1"] })), "flow.steps[0].assert[0]"),
+        (flow_with_step(json!({ "until": "true", "every": "1m" })), "flow.steps[0].every"),
         (
             json!({ "target": "https://a.example/{{id}}", "http": { "placeholders": true } }),
             "http.placeholders",
@@ -69,16 +69,16 @@ fn mistakes_name_their_field() {
         (json!({ "kind": "tcp", "target": "a.example:1", "measure": { "a": "1" } }), "measure"),
         (json!({ "warn": { "schema": { "type": "text" } } }), "warn.schema"),
     ] {
-        assert_eq!(monitor(fields.clone()).unwrap_err(), [field], "{fields}");
+        assert_eq!(parse_monitor(fields.clone()).unwrap_err(), [field], "{fields}");
     }
 }
 
 #[test]
-fn expressions_know_times_values_and_parts_of_texts() {
-    let (seen, values) = (Observation::bare(Outcome::Ok, None, ""), json!({ "id": 7 }));
+fn expressions_support_times_values_and_string_functions() {
+    let (observation, values) = (Observation::new(Outcome::Ok, None, ""), json!({ "id": 7 }));
     let body = br#"{"id": 7, "html": "<i name=\"csrf\" value=\"a/b\">"}"#;
     let facts =
-        Facts::new(&seen, &[], body, false, 1_767_225_600_000).with_values(values.as_object());
+        Facts::new(&observation, &[], body, false, 1_767_225_600_000).with_values(values.as_object());
 
     for source in [
         "now == timestamp('2026-01-01T01:00:00+01:00') && now == timestamp('2026-01-01')",
@@ -91,7 +91,7 @@ fn expressions_know_times_values_and_parts_of_texts() {
         "'Bearer a'.replace('Bearer ', '') == 'a'",
     ] {
         assert_eq!(
-            Expression::parse(source, Kind::Http).unwrap().judge(&facts),
+            Expression::parse(source, Kind::Http).unwrap().check(&facts),
             Ok(()),
             "{source}"
         );
@@ -99,7 +99,7 @@ fn expressions_know_times_values_and_parts_of_texts() {
 }
 
 #[test]
-fn schema_message_names_path_and_rule_but_no_value() {
+fn schema_error_includes_path_and_keyword_but_not_value() {
     let item = json!({ "type": "object", "required": ["id"], "additionalProperties": false, "properties": {
         "id": { "type": "integer", "maximum": 9 }, "state": { "enum": ["a"] },
         "next": { "anyOf": [{ "type": "null" }, { "$ref": "#/$defs/item" }] } } });
@@ -107,7 +107,7 @@ fn schema_message_names_path_and_rule_but_no_value() {
         Schema::compile(&json!({ "items": { "$ref": "#/$defs/item" }, "$defs": { "item": item } }))
             .unwrap();
 
-    assert_eq!(schema.judge(&json!([{ "id": 1, "next": { "id": 2, "next": null } }])), Ok(()));
+    assert_eq!(schema.validate(&json!([{ "id": 1, "next": { "id": 2, "next": null } }])), Ok(()));
     for (item, message) in [
         (json!({ "id": "s3cret" }), "$[0].id is string, expected integer (type)"),
         (json!({}), "$[0].id is missing (required)"),
@@ -117,45 +117,45 @@ fn schema_message_names_path_and_rule_but_no_value() {
         (json!({ "id": 1, "next": 1 }), "$[0].next breaks the rule `anyOf`"),
     ] {
         assert_eq!(
-            schema.judge(&json!([item])),
+            schema.validate(&json!([item])),
             Err(format!("the answer breaks the schema: {message}"))
         );
     }
 }
 
 #[test]
-fn schema_reads_no_file() {
+fn schema_rejects_file_references() {
     let file = format!("file://{}/../docs/openapi.json", env!("CARGO_MANIFEST_DIR"));
-    assert!(matches!(Schema::compile(&json!({ "$ref": file })), Err(SchemaRule::Reference(_))));
-    assert!(matches!(Schema::compile(&json!({ "$schema": file })), Err(SchemaRule::Invalid(_))));
+    assert!(matches!(Schema::compile(&json!({ "$ref": file })), Err(SchemaError::Reference(_))));
+    assert!(matches!(Schema::compile(&json!({ "$schema": file })), Err(SchemaError::Invalid(_))));
 }
 
 #[test]
-fn schema_work_is_bounded() {
-    let twice = |to: String| json!({ "allOf": [{ "$ref": to }, { "$ref": to }] });
-    let mut doubled = json!({ "$ref": "#/$defs/0", "$defs": { "22": {} } });
+fn schema_validation_cost_is_bounded() {
+    let ref_twice = |target: String| json!({ "allOf": [{ "$ref": target }, { "$ref": target }] });
+    let mut exponential = json!({ "$ref": "#/$defs/0", "$defs": { "22": {} } });
     (0..22).for_each(|level| {
-        doubled["$defs"][level.to_string()] = twice(format!("#/$defs/{}", level + 1))
+        exponential["$defs"][level.to_string()] = ref_twice(format!("#/$defs/{}", level + 1))
     });
-    for schema in [doubled, json!({ "$ref": "#" })] {
-        assert_eq!(Schema::compile(&schema).unwrap_err(), SchemaRule::TooMuchWork);
+    for schema in [exponential, json!({ "$ref": "#" })] {
+        assert_eq!(Schema::compile(&schema).unwrap_err(), SchemaError::TooMuchWork);
     }
 
     let nested = (0..120).fold(json!(1), |inner, _| json!([inner]));
-    let judged =
-        Schema::compile(&json!({ "items": twice("#".to_owned()) })).unwrap().judge(&nested);
-    assert!(judged.unwrap_err().contains("too large for the schema"));
+    let result =
+        Schema::compile(&json!({ "items": ref_twice("#".to_owned()) })).unwrap().validate(&nested);
+    assert!(result.unwrap_err().contains("too large for the schema"));
     assert_eq!(
-        Schema::compile(&json!({ "items": { "$ref": "#" } })).unwrap().judge(&nested),
+        Schema::compile(&json!({ "items": { "$ref": "#" } })).unwrap().validate(&nested),
         Ok(())
     );
 }
 
 #[test]
-fn price_is_a_multiple_of_a_cent() {
+fn multiple_of_tolerates_float_rounding() {
     let price = json!({ "anyOf": [{ "type": "null" }, { "type": "number", "multipleOf": 0.01 }] });
     let schema = Schema::compile(&json!({ "items": price })).unwrap();
     let cents: Vec<f64> = (0..5_000).map(|cents| f64::from(cents) / 100.0).collect();
-    assert_eq!(schema.judge(&json!(cents)), Ok(()));
-    assert!(schema.judge(&json!([19.99, 19.995])).unwrap_err().contains("$[1]"));
+    assert_eq!(schema.validate(&json!(cents)), Ok(()));
+    assert!(schema.validate(&json!([19.99, 19.995])).unwrap_err().contains("$[1]"));
 }

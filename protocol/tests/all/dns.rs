@@ -3,37 +3,37 @@
 use hyperverge_protocol::monitor::MonitorSpec;
 use serde_json::{Value, json};
 
-fn monitor(extra: Value) -> Value {
+fn dns_monitor(overrides: Value) -> Value {
     let mut spec = json!({ "name": "a", "kind": "dns", "target": "www.example.com" });
-    for (key, value) in extra.as_object().expect("an object") {
+    for (key, value) in overrides.as_object().expect("an object") {
         spec[key] = value.clone();
     }
     spec
 }
 
-fn problems(extra: Value) -> Vec<String> {
-    match MonitorSpec::from_json(monitor(extra).to_string().as_bytes()) {
+fn validation_errors(overrides: Value) -> Vec<String> {
+    match MonitorSpec::from_json(dns_monitor(overrides).to_string().as_bytes()) {
         Ok(_) => Vec::new(),
         Err(problems) => problems.iter().map(ToString::to_string).collect(),
     }
 }
 
-fn refused(extra: Value, sentence: &str) {
-    let found = problems(extra.clone());
+fn assert_rejected(overrides: Value, expected: &str) {
+    let errors = validation_errors(overrides.clone());
     assert!(
-        found.iter().any(|problem| problem == sentence),
-        "{extra}: wanted {sentence:?}, found {found:?}"
+        errors.iter().any(|problem| problem == expected),
+        "{overrides}: wanted {expected:?}, found {errors:?}"
     );
 }
 
-fn accepted(extra: Value) {
-    let found = problems(extra.clone());
-    assert!(found.is_empty(), "{extra}: {found:?}");
+fn assert_accepted(overrides: Value) {
+    let errors = validation_errors(overrides.clone());
+    assert!(errors.is_empty(), "{overrides}: {errors:?}");
 }
 
 #[test]
-fn monitors_people_write() {
-    for extra in [
+fn typical_dns_monitors_are_accepted() {
+    for overrides in [
         json!({}),
         json!({ "target": "_sip._tcp.example.com.", "dns": { "record": "SRV" } }),
         json!({ "target": "bücher.example", "dns": { "record": "AAAA", "recursion": false } }),
@@ -51,12 +51,12 @@ fn monitors_people_write() {
                             "authority": ["ns1.example.com", "a. b. 1 2 3 4 5"] },
                 "warn": { "ttl": "1h" } }),
     ] {
-        accepted(extra);
+        assert_accepted(overrides);
     }
 }
 
 #[test]
-fn a_target_is_a_name_to_ask_about() {
+fn target_must_be_valid_domain_name() {
     let cases = [
         ("", "target must be a domain name: it has an empty label"),
         ("a..b", "target must be a domain name: it has an empty label"),
@@ -70,97 +70,97 @@ fn a_target_is_a_name_to_ask_about() {
             "target must be a domain name; an address is asked about with dns.record PTR",
         ),
     ];
-    for (target, sentence) in cases {
-        refused(json!({ "target": target }), sentence);
+    for (target, expected) in cases {
+        assert_rejected(json!({ "target": target }), expected);
     }
 
-    let long = format!("{}.example", "a".repeat(64));
-    refused(
-        json!({ "target": long }),
+    let long_label = format!("{}.example", "a".repeat(64));
+    assert_rejected(
+        json!({ "target": long_label }),
         "target must be a domain name: a label has more than 63 bytes",
     );
-    refused(
+    assert_rejected(
         json!({ "target": "a.".repeat(128) }),
         "target must be a domain name: it is longer than 255 bytes",
     );
 }
 
 #[test]
-fn a_server_fits_its_transport() {
+fn server_must_match_transport() {
     let server = |server: &str, transport: &str| json!({ "dns": { "server": server, "transport": transport } });
-    let endpoint = "dns.server must be a host or address with a port where one is needed, such as db.example.com:5432 or [2001:db8::1]:443, not a URL";
+    let not_endpoint_error = "dns.server must be a host or address with a port where one is needed, such as db.example.com:5432 or [2001:db8::1]:443, not a URL";
     for transport in ["udp", "tcp", "tls", "quic"] {
-        refused(server("https://dns.example.net/q", transport), endpoint);
+        assert_rejected(server("https://dns.example.net/q", transport), not_endpoint_error);
     }
-    refused(server("http://dns.example.net/q", "https"), "dns.server must be an https URL");
+    assert_rejected(server("http://dns.example.net/q", "https"), "dns.server must be an https URL");
     for url in ["https://dns.example.net/q{?dns}", "https://dns.example.net/q?dns=1"] {
-        refused(server(url, "https"), "dns.server must be a URL without a query or a template");
+        assert_rejected(server(url, "https"), "dns.server must be a URL without a query or a template");
     }
-    refused(server("169.254.169.254", "udp"), "dns.server must not be a cloud metadata service");
-    refused(server("a:0", "udp"), "dns.server must have a port of 1 to 65535");
-    refused(server(&"a".repeat(2_049), "udp"), "dns.server must be at most 2048 bytes");
+    assert_rejected(server("169.254.169.254", "udp"), "dns.server must not be a cloud metadata service");
+    assert_rejected(server("a:0", "udp"), "dns.server must have a port of 1 to 65535");
+    assert_rejected(server(&"a".repeat(2_049), "udp"), "dns.server must be at most 2048 bytes");
 
     for transport in ["tls", "https", "quic"] {
-        refused(
+        assert_rejected(
             json!({ "dns": { "transport": transport } }),
             "dns.server must be given with dns.transport tls, https and quic",
         );
     }
     for transport in ["udp", "tcp"] {
-        refused(
+        assert_rejected(
             json!({ "dns": { "transport": transport }, "tls": { "verify": false } }),
             "tls must be absent where no TLS is spoken",
         );
     }
-    refused(
+    assert_rejected(
         json!({ "expect": { "certificate_days": 7 } }),
         "expect.certificate_days must be absent where no TLS is spoken",
     );
-    refused(
+    assert_rejected(
         json!({ "network": { "addresses": ["192.0.2.1"] } }),
         "network.addresses must be absent unless dns.server is given",
     );
 }
 
 #[test]
-fn what_an_answer_must_be_can_be_one() {
+fn invalid_dns_expectations_are_rejected() {
     let expect = |expect: Value| json!({ "expect": expect });
     for code in ["noerror", "OK", "RCODE77", ""] {
-        refused(
+        assert_rejected(
             expect(json!({ "rcode": [code] })),
             "expect.rcode[0] must be a response code in capital letters, such as NOERROR or NXDOMAIN",
         );
     }
-    refused(expect(json!({ "rcode": ["NOERROR", "NOERROR"] })), "expect.rcode[1] must not repeat");
-    refused(
+    assert_rejected(expect(json!({ "rcode": ["NOERROR", "NOERROR"] })), "expect.rcode[1] must not repeat");
+    assert_rejected(
         expect(json!({ "rcode": vec!["NOERROR"; 33] })),
         "expect.rcode must be at most 32 codes",
     );
 
-    refused(
+    assert_rejected(
         expect(json!({ "answers": ["192.0.2.1", "www.example.com"] })),
         "expect.answers[1] must be the data of a record of type A, such as 192.0.2.1",
     );
-    refused(
+    assert_rejected(
         json!({ "dns": { "record": "MX" }, "expect": { "answers": ["10 a..b"] } }),
         "expect.answers[0] must be a domain name: it has an empty label",
     );
-    refused(
+    assert_rejected(
         expect(json!({ "answers": vec!["192.0.2.1"; 33] })),
         "expect.answers must be at most 32 records",
     );
-    refused(
+    assert_rejected(
         json!({ "dns": { "record": "TXT" }, "expect": { "answers": ["a".repeat(4_097)] } }),
         "expect.answers[0] must be at most 4096 bytes",
     );
-    refused(
+    assert_rejected(
         expect(json!({ "authority": ["ns1.example.com x"] })),
         "expect.authority[0] must be the data of a record of type SOA, such as ns1.example.com. admin.example.com. 2024010100 7200 900 1209600 300",
     );
 
     for ttl in ["0s", "500ms", "1500ms", "2147483648s", "100000d"] {
-        let sentence = "must be whole seconds, 1s to 2147483647s";
-        refused(expect(json!({ "ttl": ttl })), &format!("expect.ttl {sentence}"));
-        refused(json!({ "warn": { "ttl": ttl } }), &format!("warn.ttl {sentence}"));
+        let expected = "must be whole seconds, 1s to 2147483647s";
+        assert_rejected(expect(json!({ "ttl": ttl })), &format!("expect.ttl {expected}"));
+        assert_rejected(json!({ "warn": { "ttl": ttl } }), &format!("warn.ttl {expected}"));
     }
 }

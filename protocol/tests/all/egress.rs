@@ -1,6 +1,6 @@
 //! Tests the egress rules against known SSRF filter bypasses.
 
-use hyperverge_protocol::egress::{AddressRule, Destination, EgressPolicy, UrlRule, parse_url};
+use hyperverge_protocol::egress::{EgressViolation, Destination, EgressPolicy, UrlError, parse_url};
 use proptest::prelude::*;
 use std::net::{IpAddr, Ipv4Addr, Ipv6Addr};
 
@@ -13,77 +13,77 @@ fn policy(allow: &[&str]) -> EgressPolicy {
 }
 
 /// Returns a policy that rejects only metadata services.
-fn wide_open() -> EgressPolicy {
+fn permissive_policy() -> EgressPolicy {
     policy(&["0.0.0.0/0", "::/0"])
 }
 
 #[test]
-fn texts_that_are_no_target() {
+fn invalid_urls_return_specific_errors() {
     let cases = [
-        ("", UrlRule::NotUrl),
-        ("example.com", UrlRule::NotUrl),
-        ("//example.com/", UrlRule::NotUrl),
-        ("/health", UrlRule::NotUrl),
-        ("example.com:443", UrlRule::Scheme),
-        ("https:example.com", UrlRule::NotUrl),
-        ("https:/example.com", UrlRule::NotUrl),
-        ("ht!tp://example.com", UrlRule::NotUrl),
-        ("http://exa mple.com/", UrlRule::ControlCharacter),
-        ("http://[::1/", UrlRule::NotUrl),
-        ("http://256.256.256.256/", UrlRule::NotUrl),
-        ("http://1.2.3.4.5/", UrlRule::NotUrl),
-        ("http://09.1.1.1/", UrlRule::NotUrl),
-        ("file:///etc/passwd", UrlRule::Scheme),
-        ("gopher://example.com/", UrlRule::Scheme),
-        ("ftp://example.com/", UrlRule::Scheme),
-        ("javascript:alert(1)", UrlRule::Scheme),
-        ("data:text/plain,x", UrlRule::Scheme),
-        ("ws://example.com/", UrlRule::Scheme),
-        ("unix:/run/x.sock", UrlRule::Scheme),
-        ("http:///x", UrlRule::Host),
-        ("http:////example.com", UrlRule::Host),
-        ("http://", UrlRule::Host),
-        ("http://?x", UrlRule::Host),
-        ("http://#x", UrlRule::Host),
-        ("http://:80/", UrlRule::Host),
-        ("http://user@example.com/", UrlRule::UserInfo),
-        ("http://user:secret@example.com/", UrlRule::UserInfo),
-        ("http://@example.com/", UrlRule::UserInfo),
-        ("http://:@example.com/", UrlRule::UserInfo),
-        ("http://example.com:pass@169.254.169.254", UrlRule::UserInfo),
-        ("http://[fe80::1%25eth0]/", UrlRule::ZoneId),
-        ("http://[fe80::1%eth0]/", UrlRule::ZoneId),
-        ("http://example.com:0/", UrlRule::Port),
-        ("http://example.com:65536/", UrlRule::Port),
-        ("http://example.com:x/", UrlRule::Port),
-        ("http://example.com\\@169.254.169.254/", UrlRule::Backslash),
-        ("http:\\\\example.com/", UrlRule::Backslash),
-        ("http://example.com/a\r\nHost: internal", UrlRule::ControlCharacter),
-        ("http://example.com/a\tb", UrlRule::ControlCharacter),
-        (" http://example.com/", UrlRule::ControlCharacter),
-        ("http://example.com/\u{7f}", UrlRule::ControlCharacter),
-        ("http://example.com/\u{85}", UrlRule::ControlCharacter),
-        ("http://example.com/\u{2028}", UrlRule::ControlCharacter),
-        ("http://example.com\0/", UrlRule::ControlCharacter),
-        ("http://example.com/%00", UrlRule::ControlCharacter),
-        ("http://example.com%00.internal/", UrlRule::ControlCharacter),
-        ("http://a..example.com/", UrlRule::HostName),
-        ("http://localhost../", UrlRule::HostName),
-        ("http://./", UrlRule::HostName),
+        ("", UrlError::NotUrl),
+        ("example.com", UrlError::NotUrl),
+        ("//example.com/", UrlError::NotUrl),
+        ("/health", UrlError::NotUrl),
+        ("example.com:443", UrlError::Scheme),
+        ("https:example.com", UrlError::NotUrl),
+        ("https:/example.com", UrlError::NotUrl),
+        ("ht!tp://example.com", UrlError::NotUrl),
+        ("http://exa mple.com/", UrlError::ControlCharacter),
+        ("http://[::1/", UrlError::NotUrl),
+        ("http://256.256.256.256/", UrlError::NotUrl),
+        ("http://1.2.3.4.5/", UrlError::NotUrl),
+        ("http://09.1.1.1/", UrlError::NotUrl),
+        ("file:///etc/passwd", UrlError::Scheme),
+        ("gopher://example.com/", UrlError::Scheme),
+        ("ftp://example.com/", UrlError::Scheme),
+        ("javascript:alert(1)", UrlError::Scheme),
+        ("data:text/plain,x", UrlError::Scheme),
+        ("ws://example.com/", UrlError::Scheme),
+        ("unix:/run/x.sock", UrlError::Scheme),
+        ("http:///x", UrlError::Host),
+        ("http:////example.com", UrlError::Host),
+        ("http://", UrlError::Host),
+        ("http://?x", UrlError::Host),
+        ("http://#x", UrlError::Host),
+        ("http://:80/", UrlError::Host),
+        ("http://user@example.com/", UrlError::UserInfo),
+        ("http://user:secret@example.com/", UrlError::UserInfo),
+        ("http://@example.com/", UrlError::UserInfo),
+        ("http://:@example.com/", UrlError::UserInfo),
+        ("http://example.com:pass@169.254.169.254", UrlError::UserInfo),
+        ("http://[fe80::1%25eth0]/", UrlError::ZoneId),
+        ("http://[fe80::1%eth0]/", UrlError::ZoneId),
+        ("http://example.com:0/", UrlError::Port),
+        ("http://example.com:65536/", UrlError::Port),
+        ("http://example.com:x/", UrlError::Port),
+        ("http://example.com\\@169.254.169.254/", UrlError::Backslash),
+        ("http:\\\\example.com/", UrlError::Backslash),
+        ("http://example.com/a\r\nHost: internal", UrlError::ControlCharacter),
+        ("http://example.com/a\tb", UrlError::ControlCharacter),
+        (" http://example.com/", UrlError::ControlCharacter),
+        ("http://example.com/\u{7f}", UrlError::ControlCharacter),
+        ("http://example.com/\u{85}", UrlError::ControlCharacter),
+        ("http://example.com/\u{2028}", UrlError::ControlCharacter),
+        ("http://example.com\0/", UrlError::ControlCharacter),
+        ("http://example.com/%00", UrlError::ControlCharacter),
+        ("http://example.com%00.internal/", UrlError::ControlCharacter),
+        ("http://a..example.com/", UrlError::HostName),
+        ("http://localhost../", UrlError::HostName),
+        ("http://./", UrlError::HostName),
     ];
-    for (text, rule) in cases {
-        assert_eq!(parse_url(text).expect_err(text), rule, "{text:?}");
-        assert!(rule.to_string().starts_with("must "), "{rule}");
+    for (text, expected) in cases {
+        assert_eq!(parse_url(text).expect_err(text), expected, "{text:?}");
+        assert!(expected.to_string().starts_with("must "), "{expected}");
     }
 
-    let long = format!("http://{}.example/", "a".repeat(64));
-    assert_eq!(parse_url(&long), Err(UrlRule::HostName));
-    let long = format!("http://{}example/", "abcdefg.".repeat(32));
-    assert_eq!(parse_url(&long), Err(UrlRule::HostName));
+    let long_label = format!("http://{}.example/", "a".repeat(64));
+    assert_eq!(parse_url(&long_label), Err(UrlError::HostName));
+    let long_name = format!("http://{}example/", "abcdefg.".repeat(32));
+    assert_eq!(parse_url(&long_name), Err(UrlError::HostName));
 }
 
 #[test]
-fn texts_that_are_a_target() {
+fn valid_urls_parse_to_canonical_form() {
     for (text, canonical) in [
         ("http://example.com", "http://example.com/"),
         ("HTTPS://Example.COM:443/Path?q=1#part", "https://example.com/Path?q=1#part"),
@@ -99,13 +99,13 @@ fn texts_that_are_a_target() {
 }
 
 /// Parses `host` as part of a URL and checks it against `policy`.
-fn judge_host(policy: &EgressPolicy, host: &str) -> Result<Destination, String> {
-    let url = parse_url(&format!("http://{host}/")).map_err(|rule| rule.to_string())?;
-    policy.judge_url_host(&url).map_err(|rule| rule.to_string())
+fn check_host(policy: &EgressPolicy, host: &str) -> Result<Destination, String> {
+    let url = parse_url(&format!("http://{host}/")).map_err(|error| error.to_string())?;
+    policy.check_url_host(&url).map_err(|error| error.to_string())
 }
 
 #[test]
-fn hosts_that_mean_metadata_are_refused_under_every_policy() {
+fn metadata_hosts_are_rejected_by_every_policy() {
     for host in [
         "169.254.169.254",
         "169.254.169.254:80",
@@ -149,15 +149,15 @@ fn hosts_that_mean_metadata_are_refused_under_every_policy() {
         "169.254.169.254?.office.com",
         "169.254.169.254/latest/meta-data/#",
     ] {
-        let error = judge_host(&wide_open(), host).expect_err(host);
+        let error = check_host(&permissive_policy(), host).expect_err(host);
         assert!(error.contains("metadata"), "{host}: {error}");
-        let error = judge_host(&EgressPolicy::default(), host).expect_err(host);
+        let error = check_host(&EgressPolicy::default(), host).expect_err(host);
         assert!(error.contains("metadata"), "{host}: {error}");
     }
 }
 
 #[test]
-fn hosts_that_are_not_public_need_an_entry() {
+fn non_public_hosts_require_allow_entry() {
     for host in [
         "0",
         "0.0.0.0",
@@ -222,14 +222,14 @@ fn hosts_that_are_not_public_need_an_entry() {
         "a.b.localhost.",
         "ｌocalhost",
     ] {
-        let error = judge_host(&EgressPolicy::default(), host).expect_err(host);
+        let error = check_host(&EgressPolicy::default(), host).expect_err(host);
         assert!(error.contains("not a public address"), "{host}: {error}");
-        assert!(judge_host(&wide_open(), host).is_ok(), "{host}");
+        assert!(check_host(&permissive_policy(), host).is_ok(), "{host}");
     }
 }
 
 #[test]
-fn neighbours_of_the_refused_ranges_are_public() {
+fn addresses_adjacent_to_blocked_ranges_are_allowed() {
     for address in [
         "1.0.0.0",
         "9.255.255.255",
@@ -266,56 +266,56 @@ fn neighbours_of_the_refused_ranges_are_public() {
         "3ffe::1",
         "2606:4700::5efe:8.8.8.8",
     ] {
-        assert_eq!(EgressPolicy::default().judge(ip(address)), Ok(()), "{address}");
+        assert_eq!(EgressPolicy::default().check_address(ip(address)), Ok(()), "{address}");
     }
 }
 
 #[test]
-fn a_listed_network_is_allowed_and_nothing_beside_it() {
-    let home = policy(&["10.0.0.0/8", "::1", "fd00::/8"]);
+fn allow_list_permits_only_listed_private_networks() {
+    let lan_policy = policy(&["10.0.0.0/8", "::1", "fd00::/8"]);
     for address in ["10.1.2.3", "::ffff:10.1.2.3", "::1", "fd12::1", "8.8.8.8"] {
-        assert_eq!(home.judge(ip(address)), Ok(()), "{address}");
+        assert_eq!(lan_policy.check_address(ip(address)), Ok(()), "{address}");
     }
     for address in ["127.0.0.1", "192.168.0.1", "64:ff9b::10.1.2.3", "2002:a01:203::", "fe80::1"] {
         let address = ip(address);
-        assert_eq!(home.judge(address), Err(AddressRule::NotPublic(address)));
+        assert_eq!(lan_policy.check_address(address), Err(EgressViolation::NotPublic(address)));
     }
     let address = ip("fd00:ec2::254");
-    assert_eq!(home.judge(address), Err(AddressRule::Metadata(address)));
+    assert_eq!(lan_policy.check_address(address), Err(EgressViolation::Metadata(address)));
 }
 
 #[test]
-fn one_bad_answer_refuses_the_name() {
-    let answers = [ip("8.8.8.8"), ip("10.0.0.1")];
-    let refused = Err(AddressRule::NotPublic(answers[1]));
-    assert_eq!(EgressPolicy::default().judge_all(&answers), refused);
-    assert_eq!(EgressPolicy::default().judge_all(&answers[..1]), Ok(()));
+fn one_private_address_rejects_whole_lookup() {
+    let addresses = [ip("8.8.8.8"), ip("10.0.0.1")];
+    let expected = Err(EgressViolation::NotPublic(addresses[1]));
+    assert_eq!(EgressPolicy::default().check_addresses(&addresses), expected);
+    assert_eq!(EgressPolicy::default().check_addresses(&addresses[..1]), Ok(()));
 }
 
 #[test]
-fn localhost_is_loopback_and_only_what_is_listed_of_it() {
+fn localhost_resolves_to_allowed_loopback_addresses() {
     let only_v4 = policy(&["127.0.0.0/8"]);
     for host in ["localhost", "localhost.", "x.localhost"] {
         assert_eq!(
-            judge_host(&only_v4, host),
+            check_host(&only_v4, host),
             Ok(Destination::Addresses(vec![ip("127.0.0.1")])),
             "{host}"
         );
     }
     assert_eq!(
-        judge_host(&wide_open(), "localhost"),
+        check_host(&permissive_policy(), "localhost"),
         Ok(Destination::Addresses(vec![ip("::1"), ip("127.0.0.1")]))
     );
     assert_eq!(
-        judge_host(&only_v4, "notlocalhost"),
+        check_host(&only_v4, "notlocalhost"),
         Ok(Destination::Name("notlocalhost".to_owned()))
     );
 }
 
 #[test]
-fn a_policy_reads_from_configuration() {
-    let read: EgressPolicy = toml::from_str("allow = [\"10.0.0.0/8\", \"::1\"]").expect("a policy");
-    assert_eq!(read, policy(&["10.0.0.0/8", "::1"]));
+fn policy_deserialises_from_toml() {
+    let parsed: EgressPolicy = toml::from_str("allow = [\"10.0.0.0/8\", \"::1\"]").expect("a policy");
+    assert_eq!(parsed, policy(&["10.0.0.0/8", "::1"]));
     let host_bits: EgressPolicy = toml::from_str("allow = [\"10.0.0.1/8\"]").expect("a policy");
     assert_eq!(host_bits, policy(&["10.0.0.0/8"]));
     let error = toml::from_str::<EgressPolicy>("allow = [\"10.0.0.1/33\"]").expect_err("too long");
@@ -327,31 +327,31 @@ fn a_policy_reads_from_configuration() {
 proptest! {
     /// Cross-checks the IPv4 ranges against the standard library's classification.
     #[test]
-    fn nothing_the_standard_library_calls_special_is_public(bits: u32) {
+    fn std_special_purpose_addresses_are_rejected(bits: u32) {
         let address = Ipv4Addr::from_bits(bits);
-        let special = address.is_private() || address.is_loopback() || address.is_link_local()
+        let is_special = address.is_private() || address.is_loopback() || address.is_link_local()
             || address.is_multicast() || address.is_broadcast() || address.is_documentation()
             || address.is_unspecified();
-        if special {
-            prop_assert!(EgressPolicy::default().judge(IpAddr::V4(address)).is_err());
+        if is_special {
+            prop_assert!(EgressPolicy::default().check_address(IpAddr::V4(address)).is_err());
         }
     }
 
     #[test]
-    fn mapping_an_address_changes_no_verdict(bits: u32) {
+    fn ipv4_mapped_address_is_treated_like_ipv4(bits: u32) {
         let v4 = Ipv4Addr::from_bits(bits);
         let policy = policy(&["10.0.0.0/8"]);
         prop_assert_eq!(
-            policy.judge(IpAddr::V4(v4)).is_ok(),
-            policy.judge(IpAddr::V6(v4.to_ipv6_mapped())).is_ok()
+            policy.check_address(IpAddr::V4(v4)).is_ok(),
+            policy.check_address(IpAddr::V6(v4.to_ipv6_mapped())).is_ok()
         );
     }
 
     #[test]
-    fn a_translated_address_is_no_freer_than_the_one_it_wraps(bits: u32, prefix in any::<u64>()) {
+    fn blocked_ipv4_stays_blocked_when_embedded_in_ipv6(bits: u32, prefix in any::<u64>()) {
         let inner = u128::from(bits);
         let strict = EgressPolicy::default();
-        let free = strict.judge(IpAddr::V4(Ipv4Addr::from_bits(bits))).is_ok();
+        let is_ipv4_allowed = strict.check_address(IpAddr::V4(Ipv4Addr::from_bits(bits))).is_ok();
         for outer in [
             0x0064_ff9b << 96 | inner,
             0x2002 << 112 | inner << 80,
@@ -360,19 +360,19 @@ proptest! {
             inner,
         ] {
             let outer = IpAddr::V6(Ipv6Addr::from_bits(outer));
-            prop_assert!(free || strict.judge(outer).is_err(), "{}", outer);
+            prop_assert!(is_ipv4_allowed || strict.check_address(outer).is_err(), "{}", outer);
         }
     }
 
     #[test]
-    fn an_entry_for_an_address_is_enough_unless_it_is_metadata(address: IpAddr) {
-        let one = policy(&[&address.to_string()]);
-        let metadata = matches!(wide_open().judge(address), Err(AddressRule::Metadata(_)));
-        prop_assert_eq!(one.judge(address).is_ok(), !metadata);
+    fn listed_address_is_allowed_unless_metadata(address: IpAddr) {
+        let single_address_policy = policy(&[&address.to_string()]);
+        let is_metadata = matches!(permissive_policy().check_address(address), Err(EgressViolation::Metadata(_)));
+        prop_assert_eq!(single_address_policy.check_address(address).is_ok(), !is_metadata);
     }
 
     #[test]
-    fn an_accepted_url_is_accepted_again_as_itself(text in "(?i:http)s?://[a-z0-9.:\\[\\]%@/?#\\\\_-]{0,24}") {
+    fn url_parsing_is_idempotent(text in "(?i:http)s?://[a-z0-9.:\\[\\]%@/?#\\\\_-]{0,24}") {
         if let Ok(url) = parse_url(&text) {
             prop_assert_eq!(parse_url(url.as_str()), Ok(url.clone()));
             prop_assert!(url.has_host() && url.username().is_empty());
@@ -381,7 +381,7 @@ proptest! {
 
     /// Parsing never panics, and only accepts `http` and `https` URLs.
     #[test]
-    fn no_text_panics(text in any::<String>()) {
+    fn parsing_arbitrary_input_never_panics(text in any::<String>()) {
         for text in [text.clone(), format!("http://{text}")] {
             if let Ok(url) = parse_url(&text) {
                 prop_assert!(matches!(url.scheme(), "http" | "https"));

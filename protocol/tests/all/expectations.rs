@@ -6,7 +6,7 @@ use hyperverge_protocol::monitor::{Kind, MonitorSpec};
 use proptest::prelude::*;
 use serde_json::{Value, json};
 
-fn minimal(kind: Kind) -> Value {
+fn minimal_spec(kind: Kind) -> Value {
     let target = match kind {
         Kind::Http => "https://example.com/",
         Kind::Tcp | Kind::Tls | Kind::Grpc | Kind::Udp => "example.com:443",
@@ -28,8 +28,8 @@ fn minimal(kind: Kind) -> Value {
     spec
 }
 
-fn problems(kind: Kind, section: &str, field: &str, value: &Value) -> Vec<String> {
-    let mut spec = minimal(kind);
+fn errors_with_field(kind: Kind, section: &str, field: &str, value: &Value) -> Vec<String> {
+    let mut spec = minimal_spec(kind);
     if field.is_empty() {
         spec[section] = value.clone();
     } else {
@@ -45,19 +45,19 @@ fn problems(kind: Kind, section: &str, field: &str, value: &Value) -> Vec<String
 const REGEX_BOMB: &str = "(a{1000}){1000}";
 
 /// Asserts that each `(kind, section, field, value, expected error)` case is rejected.
-fn assert_refused<const N: usize>(cases: [(Kind, &str, &str, Value, &str); N]) {
-    for (kind, section, field, value, sentence) in cases {
-        let found = problems(kind, section, field, &value);
+fn assert_rejected<const N: usize>(cases: [(Kind, &str, &str, Value, &str); N]) {
+    for (kind, section, field, value, expected) in cases {
+        let errors = errors_with_field(kind, section, field, &value);
         assert!(
-            found.iter().any(|problem| problem == sentence),
-            "{section}.{field}: wanted {sentence:?}, found {found:?}"
+            errors.iter().any(|problem| problem == expected),
+            "{section}.{field}: wanted {expected:?}, found {errors:?}"
         );
     }
 }
 
 #[test]
-fn number_out_of_range_is_refused_with_its_rule() {
-    assert_refused([
+fn out_of_range_numbers_are_rejected() {
+    assert_rejected([
         (
             Kind::Http,
             "expect",
@@ -129,11 +129,11 @@ fn number_out_of_range_is_refused_with_its_rule() {
 }
 
 #[test]
-fn bad_body_pattern_is_refused_with_its_rule() {
-    let long = "x".repeat(limits::PATTERN_BYTES + 1);
-    assert_refused([
+fn invalid_body_patterns_are_rejected() {
+    let too_long = "x".repeat(limits::MAX_PATTERN_BYTES + 1);
+    assert_rejected([
         (Kind::Http, "expect", "body", json!(""), "expect.body must be 1 to 1024 bytes"),
-        (Kind::Http, "expect", "body", json!(long), "expect.body must be 1 to 1024 bytes"),
+        (Kind::Http, "expect", "body", json!(too_long), "expect.body must be 1 to 1024 bytes"),
         (
             Kind::Http,
             "expect",
@@ -145,7 +145,7 @@ fn bad_body_pattern_is_refused_with_its_rule() {
             Kind::Http,
             "expect",
             "body_regex",
-            json!(long),
+            json!(too_long),
             "expect.body_regex must be 1 to 1024 bytes",
         ),
         (
@@ -173,10 +173,10 @@ fn bad_body_pattern_is_refused_with_its_rule() {
 }
 
 #[test]
-fn bad_header_pattern_is_refused_with_its_rule() {
-    let many: Value =
+fn invalid_header_patterns_are_rejected() {
+    let too_many_headers: Value =
         (0..65).map(|n| (format!("x-{n}"), json!("1"))).collect::<serde_json::Map<_, _>>().into();
-    assert_refused([
+    assert_rejected([
         (
             Kind::Http,
             "expect",
@@ -205,13 +205,13 @@ fn bad_header_pattern_is_refused_with_its_rule() {
             json!({ "X-A": ".", "x-a": "." }),
             "expect.headers.x-a must not repeat a header in other letters",
         ),
-        (Kind::Http, "expect", "headers", many, "expect.headers must be at most 64 headers"),
+        (Kind::Http, "expect", "headers", too_many_headers, "expect.headers must be at most 64 headers"),
     ]);
 }
 
 #[test]
-fn bad_assertion_is_refused_with_its_rule() {
-    assert_refused([
+fn invalid_assertions_are_rejected() {
+    assert_rejected([
         (
             Kind::Http,
             "assert",
@@ -261,7 +261,7 @@ fn bad_assertion_is_refused_with_its_rule() {
 }
 
 #[test]
-fn a_rule_for_what_the_kind_never_sees_is_refused() {
+fn expectations_for_other_kinds_are_rejected() {
     let fields = [
         ("expect", "status", json!(["204"]), Kind::Http),
         ("expect", "body", json!("x"), Kind::Http),
@@ -280,25 +280,25 @@ fn a_rule_for_what_the_kind_never_sees_is_refused() {
         ("warn", "ttl", json!("5m"), Kind::Dns),
     ];
 
-    for (section, field, value, owner) in fields {
+    for (section, field, value, supported_kind) in fields {
         for kind in Kind::ALL {
-            let found = problems(kind, section, field, &value);
-            let rule =
-                format!("{section}.{field} must be absent unless kind is {}", owner.as_str());
+            let errors = errors_with_field(kind, section, field, &value);
+            let expected =
+                format!("{section}.{field} must be absent unless kind is {}", supported_kind.as_str());
             assert_eq!(
-                found.contains(&rule),
-                kind != owner,
-                "{kind:?} {section}.{field}: {found:?}"
+                errors.contains(&expected),
+                kind != supported_kind,
+                "{kind:?} {section}.{field}: {errors:?}"
             );
-            if kind == owner {
-                assert_eq!(found, Vec::<String>::new(), "{section}.{field}");
+            if kind == supported_kind {
+                assert_eq!(errors, Vec::<String>::new(), "{section}.{field}");
             }
         }
     }
 }
 
 #[test]
-fn a_section_of_another_kind_is_refused() {
+fn sections_for_other_kinds_are_rejected() {
     let sections = [
         ("http", json!({ "redirects": 0 }), Kind::Http),
         ("tcp", json!({ "steps": [{ "expect": "x" }] }), Kind::Tcp),
@@ -307,29 +307,29 @@ fn a_section_of_another_kind_is_refused() {
         ("ntp", json!({ "expect": { "stratum": 3 } }), Kind::Ntp),
     ];
 
-    for (section, value, owner) in sections {
+    for (section, value, supported_kind) in sections {
         for kind in Kind::ALL {
-            let found = problems(kind, section, "", &value);
-            let rule = format!("{section} must be absent unless kind is {}", owner.as_str());
-            assert_eq!(found.contains(&rule), kind != owner, "{kind:?} {section}: {found:?}");
+            let errors = errors_with_field(kind, section, "", &value);
+            let expected = format!("{section} must be absent unless kind is {}", supported_kind.as_str());
+            assert_eq!(errors.contains(&expected), kind != supported_kind, "{kind:?} {section}: {errors:?}");
         }
     }
 }
 
 #[test]
-fn rules_of_a_body_are_refused_where_there_is_none() {
+fn body_expectations_are_rejected_for_head_requests() {
     for field in ["body", "body_without", "body_regex"] {
-        let mut spec = minimal(Kind::Http);
+        let mut spec = minimal_spec(Kind::Http);
         spec["http"] = json!({ "method": "HEAD" });
         spec["expect"] = json!({ field: "x" });
         let problems = MonitorSpec::from_json(spec.to_string().as_bytes()).expect_err(field);
-        let rule = format!("expect.{field} must be absent with HEAD, whose answer has no body");
-        assert_eq!(problems.iter().map(ToString::to_string).collect::<Vec<_>>(), [rule]);
+        let expected = format!("expect.{field} must be absent with HEAD, whose answer has no body");
+        assert_eq!(problems.iter().map(ToString::to_string).collect::<Vec<_>>(), [expected]);
     }
 }
 
 /// Generates JSON values that are invalid for most or all fields.
-fn odd() -> impl Strategy<Value = Value> {
+fn arbitrary_json() -> impl Strategy<Value = Value> {
     let text = prop_oneof![
         Just(String::new()),
         Just("x".repeat(70_000)),
@@ -399,11 +399,11 @@ proptest! {
     /// Any value in any field must produce either a valid monitor or a non-empty list of error
     /// messages.
     #[test]
-    fn no_specification_panics(
+    fn parsing_arbitrary_spec_never_panics(
         kind in proptest::sample::select(Kind::ALL.to_vec()),
-        fields in proptest::collection::vec((proptest::sample::select(FIELDS.to_vec()), odd()), 1..4),
+        fields in proptest::collection::vec((proptest::sample::select(FIELDS.to_vec()), arbitrary_json()), 1..4),
     ) {
-        let mut spec = minimal(kind);
+        let mut spec = minimal_spec(kind);
         for ((section, field), value) in fields {
             if field.is_empty() {
                 spec[section] = value;
@@ -418,7 +418,7 @@ proptest! {
     }
 }
 
-fn found(spec: Value) -> Vec<String> {
+fn validation_errors(spec: Value) -> Vec<String> {
     match MonitorSpec::from_json(spec.to_string().as_bytes()) {
         Ok(_) => Vec::new(),
         Err(problems) => problems.iter().map(ToString::to_string).collect(),
@@ -426,36 +426,36 @@ fn found(spec: Value) -> Vec<String> {
 }
 
 #[test]
-fn days_of_a_certificate_are_refused_where_none_is_seen() {
-    let rule = "must be absent where no TLS is spoken";
+fn certificate_expiry_thresholds_require_tls() {
+    let expected = "must be absent where no TLS is spoken";
     for (section, field) in
         [("expect", "certificate_days"), ("expect", "chain_days"), ("warn", "chain_days")]
     {
         let mut spec = json!({ "name": "a", "kind": "tcp", "target": "a.example:25" });
         spec[section] = json!({ field: 7 });
-        assert_eq!(found(spec.clone()), [format!("{section}.{field} {rule}")]);
+        assert_eq!(validation_errors(spec.clone()), [format!("{section}.{field} {expected}")]);
         spec["tcp"] = json!({ "tls": true });
-        assert_eq!(found(spec.clone()), Vec::<String>::new());
+        assert_eq!(validation_errors(spec.clone()), Vec::<String>::new());
         spec["tcp"] = json!({ "steps": ["starttls"] });
-        assert_eq!(found(spec), Vec::<String>::new());
+        assert_eq!(validation_errors(spec), Vec::<String>::new());
     }
 }
 
 #[test]
-fn patterns_have_one_budget_together() {
-    let rule = "must leave all regular expressions of the monitor within 64, 4096 bytes \
+fn patterns_share_one_budget_per_monitor() {
+    let expected = "must leave all regular expressions of the monitor within 64, 4096 bytes \
                 as written and 1 MiB compiled";
-    let http = |expect: Value, assert: Value| {
+    let http_errors = |expect: Value, assert: Value| {
         let target = "https://example.com";
-        found(json!({ "name": "a", "target": target, "expect": expect, "assert": assert }))
+        validation_errors(json!({ "name": "a", "target": target, "expect": expect, "assert": assert }))
     };
     let headers = |count: usize, pattern: &str| {
         let header = |n| (format!("x-{n:02}"), json!(pattern));
         Value::from((0..count).map(header).collect::<serde_json::Map<_, _>>())
     };
 
-    let good = http(json!({ "headers": headers(63, "a+"), "body_regex": "a" }), json!([]));
-    assert_eq!(good, Vec::<String>::new());
+    let within_budget = http_errors(json!({ "headers": headers(63, "a+"), "body_regex": "a" }), json!([]));
+    assert_eq!(within_budget, Vec::<String>::new());
 
     let matches = "response.body.matches('a') || response.body.matches('b')";
     for (expect, assert, field) in [
@@ -468,13 +468,13 @@ fn patterns_have_one_budget_together() {
         (json!({ "headers": headers(9, &"a".repeat(500)) }), json!([]), "expect.headers.x-08"),
         (json!({ "headers": headers(60, r"\w{9}") }), json!([]), "expect.headers.x"),
     ] {
-        let found = http(expect, assert);
-        let [only] = &*found else { panic!("{field}: {found:?}") };
-        assert!(only.starts_with(field) && only.ends_with(rule), "{field}: {only}");
+        let errors = http_errors(expect, assert);
+        let [error] = &*errors else { panic!("{field}: {errors:?}") };
+        assert!(error.starts_with(field) && error.ends_with(expected), "{field}: {error}");
     }
 
     let step = json!({ "expect_regex": "a".repeat(1_000) });
     let steps = json!({ "steps": vec![step; 5] });
     let tcp = json!({ "name": "a", "kind": "tcp", "target": "a.example:25", "tcp": steps });
-    assert_eq!(found(tcp), [format!("tcp.steps[4] {rule}")]);
+    assert_eq!(validation_errors(tcp), [format!("tcp.steps[4] {expected}")]);
 }

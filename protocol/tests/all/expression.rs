@@ -1,6 +1,6 @@
 //! Tests for assertion evaluation, failure messages and compile-time limits.
 
-use hyperverge_protocol::expression::{Expression, Facts, Rule, Uses};
+use hyperverge_protocol::expression::{Expression, Facts, CompileError, ResponseUsage};
 use hyperverge_protocol::limits;
 use hyperverge_protocol::monitor::Kind;
 use hyperverge_protocol::outcome::{
@@ -14,15 +14,15 @@ const BODY: &str = r#"{
     "tags": ["a", "b"], "a-b": {"c": "x"}
 }"#;
 
-fn seen() -> Observation {
-    let mut seen = Observation::bare(Outcome::Ok, None, "");
-    seen.status = Some(200);
-    seen.body_bytes = BODY.len() as u64;
-    seen.phases.connect = Some(Duration::from_micros(1_500));
-    seen.phases.processing = Some(Duration::from_millis(20));
-    seen.certificate_expires_s = Some(10 * 86_400);
+fn sample_observation() -> Observation {
+    let mut observation = Observation::new(Outcome::Ok, None, "");
+    observation.status = Some(200);
+    observation.body_bytes = BODY.len() as u64;
+    observation.phases.connect = Some(Duration::from_micros(1_500));
+    observation.phases.processing = Some(Duration::from_millis(20));
+    observation.certificate_expires_s = Some(10 * 86_400);
 
-    let details = seen.details_mut();
+    let details = observation.details_mut();
     details.http = Some(HttpFacts { version: "1.1".to_owned(), ..HttpFacts::default() });
     details.tls = Some(TlsFacts {
         version: "1.3".to_owned(),
@@ -30,32 +30,32 @@ fn seen() -> Observation {
         chain_expires_s: 5 * 86_400,
         ..TlsFacts::default()
     });
-    seen
+    observation
 }
 
-fn headers() -> Vec<(String, String)> {
+fn sample_headers() -> Vec<(String, String)> {
     [("content-type", "application/json"), ("vary", "a"), ("vary", "b"), ("server", "x")]
         .map(|(name, value)| (name.to_owned(), value.to_owned()))
         .to_vec()
 }
 
-fn judged_with(source: &str, body: &[u8]) -> Result<(), String> {
+fn evaluate_with_body(source: &str, body: &[u8]) -> Result<(), String> {
     let expression =
-        Expression::parse(source, Kind::Http).unwrap_or_else(|rule| panic!("{source} {rule}"));
-    let (seen, headers) = (seen(), headers());
-    expression.judge(&Facts::new(&seen, &headers, body, false, 0))
+        Expression::parse(source, Kind::Http).unwrap_or_else(|error| panic!("{source} {error}"));
+    let (observation, headers) = (sample_observation(), sample_headers());
+    expression.check(&Facts::new(&observation, &headers, body, false, 0))
 }
 
-fn judged(source: &str) -> Result<(), String> {
-    judged_with(source, BODY.as_bytes())
+fn evaluate(source: &str) -> Result<(), String> {
+    evaluate_with_body(source, BODY.as_bytes())
 }
 
-fn refused(source: &str) -> String {
+fn compile_error(source: &str) -> String {
     Expression::parse(source, Kind::Http).expect_err(source).to_string()
 }
 
 #[test]
-fn what_holds() {
+fn true_assertions_pass() {
     for source in [
         "response.status == 200",
         "response.status in [200, 204]",
@@ -99,120 +99,120 @@ fn what_holds() {
         "response.json().gone == 1 || true",
         "'é'.size() == 1 && \"\\u00e9\" == 'é'",
     ] {
-        assert_eq!(judged(source), Ok(()), "{source}");
+        assert_eq!(evaluate(source), Ok(()), "{source}");
     }
 }
 
 #[test]
-fn what_does_not_hold_names_the_expression_and_the_values_it_saw() {
-    let says = |source: &str| judged(source).expect_err(source);
+fn failure_message_includes_expression_and_values() {
+    let failure_message = |source: &str| evaluate(source).expect_err(source);
     assert_eq!(
-        says(r#"response.json().status == "ok""#),
+        failure_message(r#"response.json().status == "ok""#),
         r#"`response.json().status == "ok"` is false: response.json().status is "degraded""#
     );
     assert_eq!(
-        says("response.json().items.all(i, i.ok)"),
+        failure_message("response.json().items.all(i, i.ok)"),
         "`response.json().items.all(i, i.ok)` is false: response.json().items is a list of 2"
     );
     assert_eq!(
-        says(r#"response.headers["vary"] == response.json().items[0].id"#),
+        failure_message(r#"response.headers["vary"] == response.json().items[0].id"#),
         r#"`response.headers["vary"] == response.json().items[0].id` is false: response.headers["vary"] is "a, b", response.json().items[0].id is 1"#
     );
     assert_eq!(
-        says(r#"response.body.contains("secret")"#),
+        failure_message(r#"response.body.contains("secret")"#),
         format!(
             r#"`response.body.contains("secret")` is false: response.body is a text of {} bytes"#,
             BODY.len()
         )
     );
     assert_eq!(
-        says("phases.total < 20 || has(phases.tls)"),
+        failure_message("phases.total < 20 || has(phases.tls)"),
         "`phases.total < 20 || has(phases.tls)` is false: phases.total is 21.5"
     );
-    assert_eq!(says("1 == 2"), "`1 == 2` is false");
+    assert_eq!(failure_message("1 == 2"), "`1 == 2` is false");
 
-    let long = judged_with(
+    let truncated_message = evaluate_with_body(
         r#"response.json().a == "b""#,
         format!(r#"{{"a": "{}\n\u0007"}}"#, "x".repeat(10_000)).as_bytes(),
     )
     .expect_err("false");
-    assert!(long.len() < 200 && long.ends_with("x\u{2026}\""), "{long}");
+    assert!(truncated_message.len() < 200 && truncated_message.ends_with("x\u{2026}\""), "{truncated_message}");
 
-    let control = judged_with(r#"response.json().a == "b""#, br#"{"a": "\u001b[31m\n"}"#);
-    assert!(!control.expect_err("false").contains(char::is_control));
+    let control_char_result = evaluate_with_body(r#"response.json().a == "b""#, br#"{"a": "\u001b[31m\n"}"#);
+    assert!(!control_char_result.expect_err("false").contains(char::is_control));
 }
 
 #[test]
-fn what_cannot_be_evaluated_fails_in_plain_words() {
-    let says = |source: &str| {
-        let message = judged(source).expect_err(source);
+fn evaluation_errors_have_readable_messages() {
+    let error_detail = |source: &str| {
+        let message = evaluate(source).expect_err(source);
         let prefix = format!("`{source}` has no value: ");
         message.strip_prefix(&prefix).unwrap_or_else(|| panic!("{message}")).to_owned()
     };
 
-    assert_eq!(says("response.json().gone == 1"), "response.json().gone is not there");
-    assert_eq!(says("response.headers.etag == ''"), "response.headers.etag is not there");
-    assert_eq!(says("phases.tls < 100"), "phases.tls is not there");
+    assert_eq!(error_detail("response.json().gone == 1"), "response.json().gone is not there");
+    assert_eq!(error_detail("response.headers.etag == ''"), "response.headers.etag is not there");
+    assert_eq!(error_detail("phases.tls < 100"), "phases.tls is not there");
     assert_eq!(
-        says("response.json().items[2].ok"),
+        error_detail("response.json().items[2].ok"),
         "response.json().items has no element 2, it holds 2"
     );
-    assert_eq!(says("response.json().count > 'a'"), "`>` does not apply to a number and a text");
+    assert_eq!(error_detail("response.json().count > 'a'"), "`>` does not apply to a number and a text");
     assert_eq!(
-        says("response.json().status + 1 == 2"),
+        error_detail("response.json().status + 1 == 2"),
         "`+` does not apply to a text and a number"
     );
     assert_eq!(
-        says("response.json().status.size.x"),
+        error_detail("response.json().status.size.x"),
         "response.json().status is a text, which has no fields"
     );
     assert_eq!(
-        says("response.json().status && true"),
+        error_detail("response.json().status && true"),
         "response.json().status is a text, not true or false"
     );
     assert_eq!(
-        says("!response.json().count"),
+        error_detail("!response.json().count"),
         "response.json().count is a number, not true or false"
     );
-    assert_eq!(says("response.json().count"), "it is a number, not true or false");
+    assert_eq!(error_detail("response.json().count"), "it is a number, not true or false");
     assert_eq!(
-        says("response.json().count.all(x, x)"),
+        error_detail("response.json().count.all(x, x)"),
         "response.json().count is a number, which cannot be gone through"
     );
-    assert_eq!(says("1 / (response.status - 200) == 1"), "it divides by zero");
+    assert_eq!(error_detail("1 / (response.status - 200) == 1"), "it divides by zero");
     assert_eq!(
-        says("response.json().huge * response.json().huge > 1"),
+        error_detail("response.json().huge * response.json().huge > 1"),
         "`*` goes beyond the largest number"
     );
     assert_eq!(
-        says("int(response.json().status) == 1"),
+        error_detail("int(response.json().status) == 1"),
         "`int` does not apply to a text that is no number"
     );
-    assert_eq!(says("size(response.json().count) == 1"), "`size` does not apply to a number");
+    assert_eq!(error_detail("size(response.json().count) == 1"), "`size` does not apply to a number");
 
-    let html = judged_with("response.json().a == 1", b"<html>").expect_err("no JSON");
-    assert!(html.contains("has no value: the body is not JSON (expected value"), "{html}");
+    let html_error = evaluate_with_body("response.json().a == 1", b"<html>").expect_err("no JSON");
+    assert!(html_error.contains("has no value: the body is not JSON (expected value"), "{html_error}");
 
-    let deep = vec![b'['; 90_000];
-    let deep = judged_with("response.json().a == 1", &deep).expect_err("deep");
-    assert!(deep.contains("recursion limit"), "{deep}");
+    let nested_body = vec![b'['; 90_000];
+    let depth_error = evaluate_with_body("response.json().a == 1", &nested_body).expect_err("deep");
+    assert!(depth_error.contains("recursion limit"), "{depth_error}");
 
-    let (seen, body) = (seen(), b"{\"a\":");
+    let (observation, body) = (sample_observation(), b"{\"a\":");
     let expression = Expression::parse("response.json().a == 1", Kind::Http).expect("good");
-    let cut = expression.judge(&Facts::new(&seen, &[], body, true, 0)).expect_err("cut");
+    let truncation_error = expression.check(&Facts::new(&observation, &[], body, true, 0)).expect_err("cut");
     assert!(
-        cut.ends_with("the body is longer than what was read of it; raise `http.body_limit`"),
-        "{cut}"
+        truncation_error.ends_with("the body is longer than what was read of it; raise `http.body_limit`"),
+        "{truncation_error}"
     );
 }
 
 #[test]
-fn the_facts_of_the_other_kinds() {
-    let holds = |kind, source: &str, details: Details| {
-        let mut seen = Observation::bare(Outcome::Ok, None, "");
-        *seen.details_mut() = details;
+fn dns_icmp_and_tcp_facts_are_available() {
+    let assert_passes = |kind, source: &str, details: Details| {
+        let mut observation = Observation::new(Outcome::Ok, None, "");
+        *observation.details_mut() = details;
         let expression = Expression::parse(source, kind).expect(source);
-        assert_eq!(expression.judge(&Facts::new(&seen, &[], b"220 ready", false, 0)), Ok(()));
+        assert_eq!(expression.check(&Facts::new(&observation, &[], b"220 ready", false, 0)), Ok(()));
     };
 
     let dns = DnsFacts {
@@ -223,7 +223,7 @@ fn the_facts_of_the_other_kinds() {
         truncated: false,
     };
     let dns = Details { dns: Some(dns), ..Details::default() };
-    holds(
+    assert_passes(
         Kind::Dns,
         r#"dns.rcode == "NOERROR" && "192.0.2.1" in dns.answers && size(dns.answers) == 2
            && dns.ttl >= 60 && dns.authoritative && !dns.truncated"#,
@@ -232,65 +232,65 @@ fn the_facts_of_the_other_kinds() {
 
     let icmp = IcmpFacts { sent: 3, received: 2, mean_us: Some(1_500), ..IcmpFacts::default() };
     let icmp = Details { icmp: Some(icmp), ..Details::default() };
-    holds(
+    assert_passes(
         Kind::Icmp,
         "icmp.loss <= 34 && icmp.sent == 3 && icmp.received == 2 && icmp.rtt == 1.5 && !has(icmp.jitter)",
         icmp,
     );
 
-    holds(Kind::Tcp, r#"tcp.received.startsWith("220 ")"#, Details::default());
-    let of = |kind| Expression::parse("response.status == 200", kind).expect_err("refused");
+    assert_passes(Kind::Tcp, r#"tcp.received.startsWith("220 ")"#, Details::default());
+    let error_for_kind = |kind| Expression::parse("response.status == 200", kind).expect_err("refused");
     assert_eq!(
-        of(Kind::Icmp).to_string(),
+        error_for_kind(Kind::Icmp).to_string(),
         "must not use `response.status`, which kind icmp does not have"
     );
 }
 
 #[test]
-fn a_mistake_is_refused_with_its_rule() {
-    assert_eq!(refused(""), "must be 1 to 1024 bytes");
-    assert_eq!(refused(&" ".repeat(1_025)), "must be 1 to 1024 bytes");
+fn invalid_expressions_return_specific_errors() {
+    assert_eq!(compile_error(""), "must be 1 to 1024 bytes");
+    assert_eq!(compile_error(&" ".repeat(1_025)), "must be 1 to 1024 bytes");
     assert!(
-        refused("response.status ==").starts_with("must be an expression in CEL (line 1, column")
+        compile_error("response.status ==").starts_with("must be an expression in CEL (line 1, column")
     );
-    assert!(refused("   ").starts_with("must be an expression in CEL"));
+    assert!(compile_error("   ").starts_with("must be an expression in CEL"));
     assert_eq!(
-        refused("response.statsu == 200"),
+        compile_error("response.statsu == 200"),
         "must only use known names: `response.statsu` is none; did you mean `response.status`?"
     );
     assert_eq!(
-        refused("respnse.status == 200"),
+        compile_error("respnse.status == 200"),
         "must only use known names and functions: `respnse` is none"
     );
     assert!(
-        refused("response == 1")
+        compile_error("response == 1")
             .starts_with("must say which field of `response` is meant: status, body")
     );
     assert_eq!(
-        refused("response.status"),
+        compile_error("response.status"),
         "must be true or false as a whole, such as response.status == 200"
     );
     assert_eq!(
-        refused("1 + 1"),
+        compile_error("1 + 1"),
         "must be true or false as a whole, such as response.status == 200"
     );
-    assert_eq!(refused("size('a') == size('a', 'b')"), "must call `size` with 1 argument(s)");
+    assert_eq!(compile_error("size('a') == size('a', 'b')"), "must call `size` with 1 argument(s)");
     assert_eq!(
-        refused("bytes('1s') == 1"),
+        compile_error("bytes('1s') == 1"),
         "must only use known names and functions: `bytes()` is none"
     );
     assert_eq!(
-        refused("response.body.matches(response.body)"),
+        compile_error("response.body.matches(response.body)"),
         "must give `matches` and `extract` their pattern as a literal"
     );
     assert_eq!(
-        refused("response.body.matches('(')"),
+        compile_error("response.body.matches('(')"),
         "must have a good pattern in `matches`, which must be a regular expression: unclosed group"
     );
-    assert!(refused("response.body.matches('(a{1000}){1000}')").contains("repetitions multiply"));
-    assert!(refused("has(1)").starts_with("must ask for a field with `has`"));
+    assert!(compile_error("response.body.matches('(a{1000}){1000}')").contains("repetitions multiply"));
+    assert!(compile_error("has(1)").starts_with("must ask for a field with `has`"));
     assert_eq!(
-        refused("response.json(1) == 1"),
+        compile_error("response.json(1) == 1"),
         "must only use known names and functions: `json()` is none"
     );
     for source in [
@@ -307,27 +307,27 @@ fn a_mistake_is_refused_with_its_rule() {
 }
 
 #[test]
-fn only_what_is_used_need_be_kept() {
-    let uses = |source: &str| Expression::parse(source, Kind::Http).expect(source).uses();
-    assert_eq!(uses("response.status == 200 && response.size > 1"), Uses::default());
-    assert_eq!(uses("has(response.json().a)"), Uses { body: true, headers: false });
+fn response_usage_reflects_referenced_facts() {
+    let usage = |source: &str| Expression::parse(source, Kind::Http).expect(source).response_usage();
+    assert_eq!(usage("response.status == 200 && response.size > 1"), ResponseUsage::default());
+    assert_eq!(usage("has(response.json().a)"), ResponseUsage { body: true, headers: false });
     assert_eq!(
-        uses("response.status == 1 || 'a' in response.headers"),
-        Uses { body: false, headers: true }
+        usage("response.status == 1 || 'a' in response.headers"),
+        ResponseUsage { body: false, headers: true }
     );
 }
 
 /// Pathological expressions must either be rejected or be cheap, and must not overflow a worker
 /// thread's stack.
 #[test]
-fn bombs_are_refused_before_they_cost_anything() {
+fn pathological_expressions_are_rejected_without_stack_overflow() {
     let worker = std::thread::Builder::new().stack_size(2 * 1024 * 1024);
-    let judged = worker.spawn(|| {
-        let repeated = |text: &str, around: fn(String) -> String| {
-            around(text.repeat((limits::ASSERTION_BYTES - 12) / text.len()))
+    let handle = worker.spawn(|| {
+        let repeated = |text: &str, wrap: fn(String) -> String| {
+            wrap(text.repeat((limits::MAX_ASSERTION_BYTES - 12) / text.len()))
         };
         let nested = |open: &str, inner: &str, close: &str| {
-            let times = (limits::ASSERTION_BYTES - inner.len()) / (open.len() + close.len());
+            let times = (limits::MAX_ASSERTION_BYTES - inner.len()) / (open.len() + close.len());
             format!("{}{inner}{}", open.repeat(times), close.repeat(times))
         };
 
@@ -370,7 +370,7 @@ fn bombs_are_refused_before_they_cost_anything() {
             "[1].map(a, [1].filter(b, [1].exists(c, true)))".to_owned(),
         ];
         for bomb in bombs {
-            assert!(bomb.len() <= limits::ASSERTION_BYTES, "{bomb}");
+            assert!(bomb.len() <= limits::MAX_ASSERTION_BYTES, "{bomb}");
             assert!(Expression::parse(&bomb, Kind::Http).is_err(), "{bomb}");
         }
 
@@ -383,51 +383,51 @@ fn bombs_are_refused_before_they_cost_anything() {
             repeated("true||", |chain| chain + "true"),
         ] {
             let parsed = Expression::parse(&source, Kind::Http);
-            assert!(matches!(parsed, Ok(_) | Err(Rule::Nodes)), "{parsed:?}");
+            assert!(matches!(parsed, Ok(_) | Err(CompileError::Nodes)), "{parsed:?}");
         }
 
         let deepest = format!("{}1{} == 1", "(".repeat(20), ")".repeat(20));
         assert!(Expression::parse(&deepest, Kind::Http).is_ok());
         let chain = format!("{}1 > 40", "1 + ".repeat(40));
-        let seen = seen();
+        let observation = sample_observation();
         let sum = Expression::parse(&chain, Kind::Http).expect("short enough");
-        assert_eq!(sum.judge(&Facts::new(&seen, &[], b"", false, 0)), Ok(()));
+        assert_eq!(sum.check(&Facts::new(&observation, &[], b"", false, 0)), Ok(()));
     });
-    judged.expect("a thread").join().expect("no overflow");
+    handle.expect("a thread").join().expect("no overflow");
 }
 
 #[test]
-fn an_answer_cannot_make_an_expression_run_on() {
-    let given_up = |source: &str, body: &str| {
-        let message = judged_with(source, body.as_bytes()).expect_err(source);
+fn expensive_evaluation_exhausts_step_budget() {
+    let assert_budget_exceeded = |source: &str, body: &str| {
+        let message = evaluate_with_body(source, body.as_bytes()).expect_err(source);
         assert!(message.contains("too large for it: given up after 500000 steps"), "{message}");
     };
-    let many = format!(r#"{{"l": [{}0]}}"#, "0,".repeat(20_000));
-    given_up("response.json().l.all(a, response.json().l.all(b, a == b))", &many);
-    given_up("response.json().l.exists(a, response.json().l.exists(b, b == 1))", &many);
-    given_up("response.json().l.all(a, response.json().l == response.json().l)", &many);
-    given_up("response.json().l.map(a, response.json().l + response.json().l) == []", &many);
-    given_up("response.json().l.all(a, !(1 in response.json().l))", &many);
+    let long_list = format!(r#"{{"l": [{}0]}}"#, "0,".repeat(20_000));
+    assert_budget_exceeded("response.json().l.all(a, response.json().l.all(b, a == b))", &long_list);
+    assert_budget_exceeded("response.json().l.exists(a, response.json().l.exists(b, b == 1))", &long_list);
+    assert_budget_exceeded("response.json().l.all(a, response.json().l == response.json().l)", &long_list);
+    assert_budget_exceeded("response.json().l.map(a, response.json().l + response.json().l) == []", &long_list);
+    assert_budget_exceeded("response.json().l.all(a, !(1 in response.json().l))", &long_list);
 
     // An exhausted budget is fatal, so neither `||` nor a later assertion can recover from it.
-    given_up("response.json().l.all(a, response.json().l.all(b, a == b)) || true", &many);
+    assert_budget_exceeded("response.json().l.all(a, response.json().l.all(b, a == b)) || true", &long_list);
 
-    let long = format!(r#"{{"l": [{}0], "t": "{}"}}"#, "0,".repeat(1_000), "ab".repeat(200_000));
-    given_up("response.json().l.all(a, !response.body.contains('abc'))", &long);
-    given_up("response.json().l.all(a, !response.json().t.matches('[ab]{20}c'))", &long);
-    given_up("response.json().l.map(a, response.json().t + response.json().t) == []", &long);
-    given_up("response.json().l.all(a, response.json().t == response.json().t)", &long);
+    let long_string = format!(r#"{{"l": [{}0], "t": "{}"}}"#, "0,".repeat(1_000), "ab".repeat(200_000));
+    assert_budget_exceeded("response.json().l.all(a, !response.body.contains('abc'))", &long_string);
+    assert_budget_exceeded("response.json().l.all(a, !response.json().t.matches('[ab]{20}c'))", &long_string);
+    assert_budget_exceeded("response.json().l.map(a, response.json().t + response.json().t) == []", &long_string);
+    assert_budget_exceeded("response.json().l.all(a, response.json().t == response.json().t)", &long_string);
 
     let key = "ab".repeat(100_000);
     let zeros = "0,".repeat(1_000);
-    let keys = format!(r#"{{"l": [{zeros}0], "k": "{key}", "m": {{"{key}": 1, "{key}c": 2}}}}"#);
-    given_up("response.json().l.all(a, response.json().k in response.json().m)", &keys);
-    given_up("response.json().l.all(a, response.json().m[response.json().k] == 1)", &keys);
-    given_up("response.json().l.all(a, response.json().m == response.json().m)", &keys);
+    let long_keys = format!(r#"{{"l": [{zeros}0], "k": "{key}", "m": {{"{key}": 1, "{key}c": 2}}}}"#);
+    assert_budget_exceeded("response.json().l.all(a, response.json().k in response.json().m)", &long_keys);
+    assert_budget_exceeded("response.json().l.all(a, response.json().m[response.json().k] == 1)", &long_keys);
+    assert_budget_exceeded("response.json().l.all(a, response.json().m == response.json().m)", &long_keys);
 
     // Cheap expressions still succeed on large inputs.
-    let once = "response.json().m[response.json().k] == 1";
-    assert_eq!(judged_with(once, keys.as_bytes()), Ok(()));
-    assert_eq!(judged_with("response.json().l.all(a, a == 0)", many.as_bytes()), Ok(()));
-    assert_eq!(judged_with("size(response.json().l) == 20001", many.as_bytes()), Ok(()));
+    let single_lookup = "response.json().m[response.json().k] == 1";
+    assert_eq!(evaluate_with_body(single_lookup, long_keys.as_bytes()), Ok(()));
+    assert_eq!(evaluate_with_body("response.json().l.all(a, a == 0)", long_list.as_bytes()), Ok(()));
+    assert_eq!(evaluate_with_body("size(response.json().l) == 20001", long_list.as_bytes()), Ok(()));
 }

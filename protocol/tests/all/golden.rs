@@ -21,12 +21,12 @@ use std::path::Path;
 const UNKNOWN_FIELDS: [&[u8]; 2] =
     [&[0xc0, 0x3e, 0x96, 0x01], &[0xc2, 0x3e, 0x03, 0x66, 0x6f, 0x6f]];
 
-fn check<M: Message + Default + PartialEq + Debug>(name: &str, value: &M) {
+fn assert_golden<M: Message + Default + PartialEq + Debug>(name: &str, value: &M) {
     let path = Path::new(env!("CARGO_MANIFEST_DIR")).join(format!("tests/golden/v1/{name}.hex"));
-    let ours = value.encode_to_vec();
+    let encoded = value.encode_to_vec();
     let golden = std::fs::read_to_string(&path).unwrap_or_default();
     let golden: String = golden.split_whitespace().collect();
-    assert_eq!(hex::encode(&ours), golden, "{name}: encoded value and {}", path.display());
+    assert_eq!(hex::encode(&encoded), golden, "{name}: encoded value and {}", path.display());
 
     let golden = hex::decode(golden).unwrap();
     assert_eq!(&M::decode(golden.as_slice()).unwrap(), value, "{name}");
@@ -37,20 +37,20 @@ fn check<M: Message + Default + PartialEq + Debug>(name: &str, value: &M) {
     }
 }
 
-fn agent(name: &str, body: agent_frame::Body) {
-    check(name, &AgentFrame { body: Some(body) });
+fn assert_agent_frame(name: &str, body: agent_frame::Body) {
+    assert_golden(name, &AgentFrame { body: Some(body) });
 }
 
-fn control(name: &str, body: control_frame::Body) {
-    check(name, &ControlFrame { body: Some(body) });
+fn assert_control_frame(name: &str, body: control_frame::Body) {
+    assert_golden(name, &ControlFrame { body: Some(body) });
 }
 
 /// Returns `length` consecutive byte values, starting at `first`.
-fn bytes(first: u8, length: u8) -> Bytes {
+fn byte_sequence(first: u8, length: u8) -> Bytes {
     (first..first + length).collect::<Vec<_>>().into()
 }
 
-fn key() -> SigningKey {
+fn signing_key() -> SigningKey {
     SigningKey::from_bytes(&[42; 32])
 }
 
@@ -63,7 +63,7 @@ fn result_batch() -> ResultBatch {
         transfer_us: Some(350),
     };
     let row = ResultRow {
-        monitor_id: bytes(16, 16),
+        monitor_id: byte_sequence(16, 16),
         revision: 3,
         slot: 29_000_001,
         due_us: 1_764_000_000_000_000,
@@ -77,22 +77,22 @@ fn result_batch() -> ResultBatch {
         certificate_expires_s: 1_780_000_000,
         message: "status 503 is not one of 200-299".into(),
         sample: Bytes::from_static(b"<h1>unavailable</h1>"),
-        burst_id: bytes(64, 16),
+        burst_id: byte_sequence(64, 16),
         burst_index: 1,
         redirects: 2,
         body_bytes: 20,
         details: None,
     };
     ResultBatch {
-        agent_id: bytes(0, 32),
-        boot_id: bytes(32, 16),
+        agent_id: byte_sequence(0, 32),
+        boot_id: byte_sequence(32, 16),
         lane: Lane::Live.into(),
         number: 300,
         set_version: 1_764_000_000_123,
         complete_through_ms: Some(1_764_000_000_000),
         rows: vec![row],
         missed: vec![MissedSlots {
-            monitor_id: bytes(16, 16),
+            monitor_id: byte_sequence(16, 16),
             revision: 3,
             first_slot: 28_999_990,
             last_slot: 29_000_000,
@@ -105,21 +105,21 @@ fn result_batch() -> ResultBatch {
 
 fn assignment_set() -> AssignmentSet {
     AssignmentSet {
-        agent_id: bytes(0, 32),
+        agent_id: byte_sequence(0, 32),
         version: 1_764_000_000_123,
         issued_ms: 1_764_000_000_000,
         lifetime_ms: 86_400_000,
         region: "eu-west".into(),
-        part_hashes: vec![bytes(0, 32), bytes(32, 32)],
+        part_hashes: vec![byte_sequence(0, 32), byte_sequence(32, 32)],
         assignment_keys: Vec::new(),
     }
 }
 
 fn burst_order() -> BurstOrder {
     BurstOrder {
-        agent_id: bytes(0, 32),
-        burst_id: bytes(64, 16),
-        monitor_id: bytes(16, 16),
+        agent_id: byte_sequence(0, 32),
+        burst_id: byte_sequence(64, 16),
+        monitor_id: byte_sequence(16, 16),
         revision: 3,
         failures: 2,
         asked_ms: 1_764_000_000_000,
@@ -129,8 +129,8 @@ fn burst_order() -> BurstOrder {
 
 fn trial_order() -> TrialOrder {
     TrialOrder {
-        agent_id: bytes(0, 32),
-        trial_id: bytes(64, 16),
+        agent_id: byte_sequence(0, 32),
+        trial_id: byte_sequence(64, 16),
         region: "eu-west".into(),
         spec_json: Bytes::from_static(br#"{"name":"checkout"}"#),
         traceparent: false,
@@ -140,26 +140,26 @@ fn trial_order() -> TrialOrder {
 }
 
 #[test]
-fn what_agents_say() {
-    let row = ResultRow { monitor_id: bytes(64, 16), status: 200, ..ResultRow::default() };
-    let answer =
-        TrialAnswer { trial_id: bytes(64, 16), row: row.encode_to_vec().into(), preview: None };
-    agent("agent_trial", agent_frame::Body::Trial(answer));
-    agent(
+fn agent_frames_match_golden_files() {
+    let row = ResultRow { monitor_id: byte_sequence(64, 16), status: 200, ..ResultRow::default() };
+    let response =
+        TrialAnswer { trial_id: byte_sequence(64, 16), row: row.encode_to_vec().into(), preview: None };
+    assert_agent_frame("agent_trial", agent_frame::Body::Trial(response));
+    assert_agent_frame(
         "agent_enroll",
         agent_frame::Body::Enroll(EnrollRequest {
-            token_secret: bytes(0, 32),
+            token_secret: byte_sequence(0, 32),
             host_name: "probe-1".into(),
             version: "0.1.0".into(),
         }),
     );
-    agent(
+    assert_agent_frame(
         "agent_hello",
         agent_frame::Body::Hello(Hello {
             version: "0.1.0".into(),
             capabilities: vec!["probe:http".into(), "probe:tcp".into()],
-            boot_id: bytes(0, 16),
-            process_id: bytes(16, 16),
+            boot_id: byte_sequence(0, 16),
+            process_id: byte_sequence(16, 16),
             set_version: 1_764_000_000_123,
             lanes: vec![
                 LaneState { lane: Lane::Live.into(), next_number: 300, waiting_batches: 2 },
@@ -170,7 +170,7 @@ fn what_agents_say() {
             host_name: "probe-1".into(),
         }),
     );
-    agent(
+    assert_agent_frame(
         "agent_heartbeat",
         agent_frame::Body::Heartbeat(Heartbeat {
             boot_time_ms: 86_410_000,
@@ -179,23 +179,23 @@ fn what_agents_say() {
             spool_bytes: 268_435_456,
         }),
     );
-    agent(
+    assert_agent_frame(
         "agent_set_accepted",
         agent_frame::Body::SetAccepted(SetAccepted { version: 1_764_000_000_123 }),
     );
-    agent("agent_goodbye", agent_frame::Body::Goodbye(Goodbye { reason: "stopped".into() }));
+    assert_agent_frame("agent_goodbye", agent_frame::Body::Goodbye(Goodbye { reason: "stopped".into() }));
 }
 
 #[test]
-fn what_the_control_plane_says() {
-    control(
+fn control_plane_frames_match_golden_files() {
+    assert_control_frame(
         "control_enrolled",
         control_frame::Body::Enrolled(Enrolled {
-            agent_id: bytes(0, 32),
+            agent_id: byte_sequence(0, 32),
             region: "eu-west".into(),
         }),
     );
-    control(
+    assert_control_frame(
         "control_welcome",
         control_frame::Body::Welcome(Welcome {
             control_time_ms: 1_764_000_000_000,
@@ -211,7 +211,7 @@ fn what_the_control_plane_says() {
             capabilities: Vec::new(),
         }),
     );
-    control(
+    assert_control_frame(
         "control_heartbeat",
         control_frame::Body::Heartbeat(HeartbeatReply {
             boot_time_ms: 86_410_000,
@@ -219,7 +219,7 @@ fn what_the_control_plane_says() {
             backlog_credit: 4,
         }),
     );
-    control(
+    assert_control_frame(
         "control_acknowledged",
         control_frame::Body::Acknowledged(BatchAcknowledged {
             lane: Lane::Live.into(),
@@ -229,7 +229,7 @@ fn what_the_control_plane_says() {
             refused: 1,
         }),
     );
-    control(
+    assert_control_frame(
         "control_refusal",
         control_frame::Body::Refusal(Refusal {
             code: RefusalCode::WrongNumber.into(),
@@ -241,22 +241,22 @@ fn what_the_control_plane_says() {
             retry_after_ms: 500,
         }),
     );
-    control(
+    assert_control_frame(
         "control_set_part",
         control_frame::Body::SetPart(SetPart {
             version: 1_764_000_000_123,
             index: 1,
-            payload: bytes(0, 16),
+            payload: byte_sequence(0, 16),
         }),
     );
 }
 
 #[test]
-fn what_is_signed() {
-    check("result_batch", &result_batch());
-    check("assignment_set", &assignment_set());
+fn signed_payloads_match_golden_files() {
+    assert_golden("result_batch", &result_batch());
+    assert_golden("assignment_set", &assignment_set());
     let assignment = Assignment {
-        monitor_id: bytes(16, 16),
+        monitor_id: byte_sequence(16, 16),
         revision: 3,
         spec_json: Bytes::from_static(br#"{"name":"checkout"}"#),
         traceparent: false,
@@ -265,61 +265,61 @@ fn what_is_signed() {
         first_slot: 29_000_001,
         first_due_ms: None,
     };
-    check("assignment_part", &AssignmentPart { assignments: vec![assignment] });
+    assert_golden("assignment_part", &AssignmentPart { assignments: vec![assignment] });
 
     // Ed25519 is deterministic, so signatures can be compared with golden files too.
     let batch = result_batch().encode_to_vec().into();
-    let batch = envelope::seal(Purpose::ResultBatch, batch, &key());
-    agent("agent_result_batch", agent_frame::Body::ResultBatch(batch));
+    let batch = envelope::seal(Purpose::ResultBatch, batch, &signing_key());
+    assert_agent_frame("agent_result_batch", agent_frame::Body::ResultBatch(batch));
 
     let set = assignment_set().encode_to_vec().into();
-    let set = envelope::seal(Purpose::AssignmentSet, set, &key());
+    let set = envelope::seal(Purpose::AssignmentSet, set, &signing_key());
     let manifest = SetManifest { envelope: Some(set) };
-    control("control_set_manifest", control_frame::Body::SetManifest(manifest));
+    assert_control_frame("control_set_manifest", control_frame::Body::SetManifest(manifest));
 
-    check("trial_order", &trial_order());
-    check("burst_order", &burst_order());
+    assert_golden("trial_order", &trial_order());
+    assert_golden("burst_order", &burst_order());
     let burst = burst_order().encode_to_vec().into();
-    let burst = envelope::seal(Purpose::BurstOrder, burst, &key());
-    control("control_burst", control_frame::Body::Burst(burst));
+    let burst = envelope::seal(Purpose::BurstOrder, burst, &signing_key());
+    assert_control_frame("control_burst", control_frame::Body::Burst(burst));
 }
 
 #[test]
-fn traces_keep_their_bytes() {
+fn traceroute_messages_match_golden_files() {
     let order = TraceOrder {
-        agent_id: bytes(0, 2),
-        trace_id: bytes(64, 2),
+        agent_id: byte_sequence(0, 2),
+        trace_id: byte_sequence(64, 2),
         address: "[::1]:1".into(),
         expires_ms: 5,
     };
-    check("trace_order", &order);
+    assert_golden("trace_order", &order);
 
     let hops = vec![Hop::default(), Hop { address: "::1".into(), round_trip_us: Some(7) }];
     let (end, message) = (TraceEnd::Refused.into(), "a".into());
-    let answer = TraceAnswer { trace_id: bytes(64, 2), hops, end, message };
-    agent("agent_trace", agent_frame::Body::Trace(answer));
+    let response = TraceAnswer { trace_id: byte_sequence(64, 2), hops, end, message };
+    assert_agent_frame("agent_trace", agent_frame::Body::Trace(response));
 }
 
 #[test]
-fn a_frame_has_four_bytes_of_length_in_front() {
+fn frame_has_four_byte_length_prefix() {
     let goodbye = agent_frame::Body::Goodbye(Goodbye { reason: "stopped".into() });
     let framed = frame::encode(&AgentFrame { body: Some(goodbye) }).unwrap();
     assert_eq!(hex::encode(framed), "0000000b32090a0773746f70706564");
 }
 
 #[test]
-fn every_file_is_replayed() {
+fn every_golden_file_is_tested() {
     let dir = Path::new(env!("CARGO_MANIFEST_DIR")).join("tests/golden/v1");
-    let this = include_str!("golden.rs");
+    let test_source = include_str!("golden.rs");
     for file in std::fs::read_dir(dir).unwrap() {
         let name = file.unwrap().file_name().into_string().unwrap();
         let quoted = format!("\"{}\"", name.trim_end_matches(".hex"));
-        assert!(this.contains(&quoted), "{name} is replayed by no test");
+        assert!(test_source.contains(&quoted), "{name} is replayed by no test");
     }
 }
 
 #[test]
-fn numbers_of_enums_stay() {
+fn enum_wire_values_are_stable() {
     let codes: Vec<_> = (0..=12).map(|n| RefusalCode::try_from(n).unwrap().as_str_name()).collect();
     assert_eq!(codes[7], "REFUSAL_CODE_BUSY");
     assert_eq!(codes[12], "REFUSAL_CODE_INTERNAL");

@@ -5,57 +5,57 @@ use hyperverge_protocol::monitor::{Kind, MonitorSpec, Quorum};
 use proptest::prelude::*;
 use serde_json::{Value, json};
 
-fn minimal() -> Value {
+fn minimal_spec() -> Value {
     json!({ "name": "checkout-api", "target": "https://api.example.com/health" })
 }
 
 /// Returns the minimal monitor with `value` set at the slash-separated path `pointer`.
-fn with(pointer: &str, value: Value) -> Value {
-    let mut spec = minimal();
-    let mut place = &mut spec;
+fn spec_with(pointer: &str, value: Value) -> Value {
+    let mut spec = minimal_spec();
+    let mut node = &mut spec;
     for key in pointer.split('/') {
-        place = &mut place[key];
+        node = &mut node[key];
     }
-    *place = value;
+    *node = value;
     spec
 }
 
 /// Returns a monitor's validation errors, each formatted as `<field> <rule>`.
-fn problems(spec: &Value) -> Vec<String> {
+fn validation_errors(spec: &Value) -> Vec<String> {
     match MonitorSpec::from_json(&serde_json::to_vec(spec).expect("JSON")) {
         Ok(_) => Vec::new(),
         Err(problems) => problems.iter().map(ToString::to_string).collect(),
     }
 }
 
-fn refused(pointer: &str, value: Value, sentence: &str) {
-    let found = problems(&with(pointer, value.clone()));
+fn assert_rejected(pointer: &str, value: Value, expected: &str) {
+    let errors = validation_errors(&spec_with(pointer, value.clone()));
     assert!(
-        found.iter().any(|problem| problem == sentence),
-        "{pointer} = {value}: wanted {sentence:?}, found {found:?}"
+        errors.iter().any(|problem| problem == expected),
+        "{pointer} = {value}: wanted {expected:?}, found {errors:?}"
     );
 }
 
-fn accepted(pointer: &str, value: Value) {
-    let found = problems(&with(pointer, value.clone()));
-    assert!(found.is_empty(), "{pointer} = {value}: {found:?}");
+fn assert_accepted(pointer: &str, value: Value) {
+    let errors = validation_errors(&spec_with(pointer, value.clone()));
+    assert!(errors.is_empty(), "{pointer} = {value}: {errors:?}");
 }
 
 #[test]
-fn a_name_and_a_target_are_enough() {
-    let spec = MonitorSpec::from_json(minimal().to_string().as_bytes()).expect("good");
+fn minimal_monitor_uses_defaults() {
+    let spec = MonitorSpec::from_json(minimal_spec().to_string().as_bytes()).expect("good");
     assert_eq!(spec.interval, Span::from_secs(60));
     assert_eq!(spec.timeout(), Span::from_secs(10));
     assert_eq!(spec.stale_after(), Span::from_secs(180));
     assert_eq!(spec.policy.quorum, Quorum::Majority);
-    assert!(spec.every_region() && spec.enabled && spec.http.verify);
+    assert!(spec.runs_in_all_regions() && spec.enabled && spec.http.verify);
 
-    let again = MonitorSpec::from_json(&serde_json::to_vec(&spec).expect("JSON")).expect("good");
-    assert_eq!(again, spec);
+    let reparsed = MonitorSpec::from_json(&serde_json::to_vec(&spec).expect("JSON")).expect("good");
+    assert_eq!(reparsed, spec);
 }
 
 #[test]
-fn a_full_monitor_is_taken_as_written() {
+fn fully_specified_monitor_is_accepted() {
     let spec = json!({
         "name": "checkout-api", "kind": "http", "target": "https://api.example.com/health",
         "interval": "30s", "timeout": "10s", "regions": ["eu-west", "us-east"],
@@ -67,65 +67,65 @@ fn a_full_monitor_is_taken_as_written() {
         "policy": { "quorum": { "count": 2 }, "fail_after": 3, "recover_after": 1, "stale_after": "5m" },
         "notify": ["payments-oncall"], "labels": { "team": "payments" }, "enabled": false
     });
-    assert_eq!(problems(&spec), Vec::<String>::new());
+    assert_eq!(validation_errors(&spec), Vec::<String>::new());
 }
 
 #[test]
-fn a_wrong_shape_names_its_dotted_field() {
-    refused("timeuot", json!("10s"), "timeuot is not a known field; did you mean `timeout`?");
-    refused(
+fn deserialisation_errors_include_field_path() {
+    assert_rejected("timeuot", json!("10s"), "timeuot is not a known field; did you mean `timeout`?");
+    assert_rejected(
         "http/tags",
         json!(1),
         "http.tags is not a known field; the known ones are `method`, `headers`, `body`, `graphql`, `redirects`, `redirects_within`, `verify`, `version`, `auth`, `proxy`, `compression`, `body_limit`, `stream`, `identify`, `node_header`, `placeholders`",
     );
-    refused("http/metod", json!("GET"), "http.metod is not a known field; did you mean `method`?");
-    refused(
+    assert_rejected("http/metod", json!("GET"), "http.metod is not a known field; did you mean `method`?");
+    assert_rejected(
         "policy/fail_after",
         json!("two"),
         "policy.fail_after must be a whole number, not a string",
     );
-    refused(
+    assert_rejected(
         "policy/fail_after",
         json!(-1),
         "policy.fail_after must be a whole number of 0 to 4294967295",
     );
-    refused(
+    assert_rejected(
         "policy/quorum",
         json!("most"),
         "policy.quorum must be `any`, `majority`, `all` or a number of regions, such as 2",
     );
-    refused("http/redirects", json!(300), "http.redirects must be a whole number of 0 to 255");
-    refused(
+    assert_rejected("http/redirects", json!(300), "http.redirects must be a whole number of 0 to 255");
+    assert_rejected(
         "http/method",
         json!("BREW"),
         "http.method must be one of `GET`, `HEAD`, `POST`, `PUT`, `PATCH`, `DELETE`, `OPTIONS`",
     );
-    refused("regions", json!({}), "regions must be a list, not an object");
-    refused("regions", json!(["eu-west", 7]), "regions[1] must be a string, not a whole number");
-    refused("labels", json!({ "team": {} }), "labels.team must be a string, not an object");
-    refused("labels", json!([]), "labels must be an object, not a list");
-    refused("http", json!([]), "http must be an object, not a list");
-    refused("enabled", json!("yes"), "enabled must be true or false");
+    assert_rejected("regions", json!({}), "regions must be a list, not an object");
+    assert_rejected("regions", json!(["eu-west", 7]), "regions[1] must be a string, not a whole number");
+    assert_rejected("labels", json!({ "team": {} }), "labels.team must be a string, not an object");
+    assert_rejected("labels", json!([]), "labels must be an object, not a list");
+    assert_rejected("http", json!([]), "http must be an object, not a list");
+    assert_rejected("enabled", json!("yes"), "enabled must be true or false");
     let kinds = Kind::ALL.map(|kind| format!("`{}`", kind.as_str())).join(", ");
-    refused("kind", json!("telepathy"), &format!("kind must be one of {kinds}"));
-    refused("target", json!(null), "target must be given");
-    refused(
+    assert_rejected("kind", json!("telepathy"), &format!("kind must be one of {kinds}"));
+    assert_rejected("target", json!(null), "target must be given");
+    assert_rejected(
         "expect/status",
         json!(["6xx"]),
         "expect.status[0] must be a status such as 204, a range such as 200-299, or 2xx, within 100-599",
     );
-    assert_eq!(problems(&json!({ "target": "https://example.com" })), ["name must be given"]);
-    assert_eq!(problems(&json!([])), [" must be an object, not a list"]);
+    assert_eq!(validation_errors(&json!({ "target": "https://example.com" })), ["name must be given"]);
+    assert_eq!(validation_errors(&json!([])), [" must be an object, not a list"]);
 }
 
 #[test]
-fn a_text_that_is_no_json_says_where_it_breaks() {
-    let first = |text: &[u8]| MonitorSpec::from_json(text).expect_err("refused").remove(0);
-    let double = first(br#"{"name": "a", "name": "b", "target": "https://example.com"}"#);
-    assert_eq!((double.field.as_str(), double.rule.as_str()), ("name", "must be given once"));
+fn malformed_json_reports_syntax_error() {
+    let first_error = |text: &[u8]| MonitorSpec::from_json(text).expect_err("refused").remove(0);
+    let duplicate = first_error(br#"{"name": "a", "name": "b", "target": "https://example.com"}"#);
+    assert_eq!((duplicate.field.as_str(), duplicate.rule.as_str()), ("name", "must be given once"));
 
-    let deep = [b"{\"labels\":".to_vec(), vec![b'['; 100_000]].concat();
-    for (text, words) in [
+    let deeply_nested = [b"{\"labels\":".to_vec(), vec![b'['; 100_000]].concat();
+    for (text, expected) in [
         (&b"{"[..], "must be JSON: EOF while parsing an object at line 1 column 1"),
         (b"", "must be JSON; it is empty"),
         (b"{} x", "must be JSON: trailing characters"),
@@ -136,66 +136,66 @@ fn a_text_that_is_no_json_says_where_it_breaks() {
         (b"\xff", "must be JSON"),
         (b"{\"interval\": 1e400}", "must be JSON: number out of range"),
         (b"{\"interval\": NaN}", "must be JSON"),
-        (&deep, "must be"),
+        (&deeply_nested, "must be"),
     ] {
-        assert!(first(text).rule.contains(words), "{}", first(text));
+        assert!(first_error(text).rule.contains(expected), "{}", first_error(text));
     }
 }
 
 #[test]
-fn times_have_a_floor_and_a_ceiling() {
+fn out_of_range_durations_are_rejected() {
     let rule = "must be a duration such as 500ms, 30s, 5m or 1h30m";
     for value in ["", "-1s", "NaN", "1e400s", "inf", "99999999999999999999s"] {
-        refused("interval", json!(value), &format!("interval {rule}"));
-        refused("timeout", json!(value), &format!("timeout {rule}"));
+        assert_rejected("interval", json!(value), &format!("interval {rule}"));
+        assert_rejected("timeout", json!(value), &format!("timeout {rule}"));
     }
 
     let rule = "expect.latency must have a unit, such as 500ms, 30s or 5m";
-    refused("expect/latency", json!(300), rule);
-    refused("expect/latency", json!("300"), rule);
+    assert_rejected("expect/latency", json!(300), rule);
+    assert_rejected("expect/latency", json!("300"), rule);
 
-    refused("interval", json!("999ms"), "interval must be at least 1s");
-    refused("interval", json!("0s"), "interval must be at least 1s");
-    refused("interval", json!("1441m"), "interval must be at most 24h");
-    refused("timeout", json!("99ms"), "timeout must be at least 100ms");
-    refused("timeout", json!("61s"), "timeout must be at most the interval (1m)");
-    refused("expect/latency", json!("11s"), "expect.latency must be at most the timeout (10s)");
-    refused("warn/latency", json!("0ms"), "warn.latency must be more than 0");
-    refused(
+    assert_rejected("interval", json!("999ms"), "interval must be at least 1s");
+    assert_rejected("interval", json!("0s"), "interval must be at least 1s");
+    assert_rejected("interval", json!("1441m"), "interval must be at most 24h");
+    assert_rejected("timeout", json!("99ms"), "timeout must be at least 100ms");
+    assert_rejected("timeout", json!("61s"), "timeout must be at most the interval (1m)");
+    assert_rejected("expect/latency", json!("11s"), "expect.latency must be at most the timeout (10s)");
+    assert_rejected("warn/latency", json!("0ms"), "warn.latency must be more than 0");
+    assert_rejected(
         "policy/stale_after",
         json!("119s"),
         "policy.stale_after must be at least two intervals and at most 7d",
     );
 
     for interval in ["1s", "24h", "1d", "1000ms"] {
-        accepted("interval", json!(interval));
+        assert_accepted("interval", json!(interval));
     }
-    accepted("timeout", json!("60s"));
-    accepted("timeout", json!("100ms"));
+    assert_accepted("timeout", json!("60s"));
+    assert_accepted("timeout", json!("100ms"));
 
-    let mut seldom = with("timeout", json!("61s"));
-    seldom["interval"] = json!("5m");
-    assert_eq!(problems(&seldom), ["timeout must be at most 60s"]);
+    let mut long_interval = spec_with("timeout", json!("61s"));
+    long_interval["interval"] = json!("5m");
+    assert_eq!(validation_errors(&long_interval), ["timeout must be at most 60s"]);
 }
 
 #[test]
-fn a_target_has_a_port_where_its_kind_has_none() {
+fn target_port_requirement_depends_on_kind() {
     for kind in ["tcp", "tls"] {
         let spec = |target: &str| json!({ "name": "a", "kind": kind, "target": target });
-        assert_eq!(problems(&spec("db.example.com:1")), Vec::<String>::new());
+        assert_eq!(validation_errors(&spec("db.example.com:1")), Vec::<String>::new());
         assert_eq!(
-            problems(&spec("db.example.com")),
+            validation_errors(&spec("db.example.com")),
             ["target must name a port, such as db.example.com:5432"]
         );
     }
 
     let spec = |target: &str| json!({ "name": "a", "kind": "icmp", "target": target });
-    assert_eq!(problems(&spec("db.example.com")), Vec::<String>::new());
-    assert_eq!(problems(&spec("db.example.com:1")), ["target must be a host without a port"]);
+    assert_eq!(validation_errors(&spec("db.example.com")), Vec::<String>::new());
+    assert_eq!(validation_errors(&spec("db.example.com:1")), ["target must be a host without a port"]);
 }
 
 #[test]
-fn targets_that_nothing_may_reach() {
+fn invalid_and_metadata_targets_are_rejected() {
     for (target, rule) in [
         ("not a url", "must not contain control characters, white space or %00"),
         (
@@ -211,9 +211,9 @@ fn targets_that_nothing_may_reach() {
         ("http://[::ffff:a9fe:a9fe]/", "must not be a cloud metadata service"),
         ("http://metadata.google.internal/", "must not be a cloud metadata service"),
     ] {
-        refused("target", json!(target), &format!("target {rule}"));
+        assert_rejected("target", json!(target), &format!("target {rule}"));
     }
-    refused(
+    assert_rejected(
         "target",
         json!(format!("https://example.com/{}", "a".repeat(2_048))),
         "target must be at most 2048 bytes",
@@ -221,83 +221,83 @@ fn targets_that_nothing_may_reach() {
 
     // Private addresses are accepted here, because each agent's egress policy decides whether to
     // allow them.
-    accepted("target", json!("http://10.0.0.1:8080/health"));
-    accepted("target", json!("http://localhost:8080/"));
+    assert_accepted("target", json!("http://10.0.0.1:8080/health"));
+    assert_accepted("target", json!("http://localhost:8080/"));
 }
 
 #[test]
-fn names_and_lists() {
-    let slug = "must be 1 to 63 letters, digits and hyphens, such as my-website";
+fn names_lists_and_policy_are_validated() {
+    let slug_error = "must be 1 to 63 letters, digits and hyphens, such as my-website";
     for name in ["", "-", "a/b", "é", "a\0b", &"a".repeat(64)] {
-        refused("name", json!(name), &format!("name {slug}"));
+        assert_rejected("name", json!(name), &format!("name {slug_error}"));
     }
-    accepted("name", json!("a".repeat(63)));
+    assert_accepted("name", json!("a".repeat(63)));
 
-    refused("regions", json!([]), "regions must name 1 to 64 regions, or [\"*\"]");
-    refused("regions", json!(vec!["a"; 65]), "regions must name 1 to 64 regions, or [\"*\"]");
-    refused(
+    assert_rejected("regions", json!([]), "regions must name 1 to 64 regions, or [\"*\"]");
+    assert_rejected("regions", json!(vec!["a"; 65]), "regions must name 1 to 64 regions, or [\"*\"]");
+    assert_rejected(
         "regions",
         json!(["*", "eu"]),
         "regions must be [\"*\"] alone when it means every region",
     );
-    refused("regions", json!(["eu", "eu"]), "regions[1] must not repeat");
-    refused("regions", json!(["eu", "EU"]), "regions[1] must not repeat");
-    refused("regions", json!(["e/u"]), &format!("regions[0] {slug}"));
+    assert_rejected("regions", json!(["eu", "eu"]), "regions[1] must not repeat");
+    assert_rejected("regions", json!(["eu", "EU"]), "regions[1] must not repeat");
+    assert_rejected("regions", json!(["e/u"]), &format!("regions[0] {slug_error}"));
 
-    refused("notify", json!(["a", "a"]), "notify[1] must not repeat");
-    refused("notify", json!(["a+"]), &format!("notify[0] {slug}"));
-    refused("notify", json!(vec!["a"; 33]), "notify must be at most 32 channels");
+    assert_rejected("notify", json!(["a", "a"]), "notify[1] must not repeat");
+    assert_rejected("notify", json!(["a+"]), &format!("notify[0] {slug_error}"));
+    assert_rejected("notify", json!(vec!["a"; 33]), "notify must be at most 32 channels");
 
     let labels = |count: usize| -> serde_json::Map<String, Value> {
         (0..count).map(|n| (format!("label-{n}"), json!("x"))).collect()
     };
-    accepted("labels", json!(labels(32)));
-    refused("labels", json!(labels(33)), "labels must be at most 32 labels");
-    refused(
+    assert_accepted("labels", json!(labels(32)));
+    assert_rejected("labels", json!(labels(33)), "labels must be at most 32 labels");
+    assert_rejected(
         "labels",
         json!({ "team": "" }),
         "labels.team must have a name and a value of 1 to 63 bytes without control characters",
     );
 
-    refused(
+    assert_rejected(
         "policy/quorum",
         json!({ "count": 0 }),
         "policy.quorum must count at least 1 and at most the regions named",
     );
-    refused("policy/fail_after", json!(0), "policy.fail_after must be 1 to 100");
-    refused("policy/recover_after", json!(101), "policy.recover_after must be 1 to 100");
-    accepted("policy", json!({ "confirm": false, "flap": { "changes": 0 } }));
-    accepted("policy/flap", json!({ "changes": 32, "within": "24h", "settle": "1s" }));
+    assert_rejected("policy/fail_after", json!(0), "policy.fail_after must be 1 to 100");
+    assert_rejected("policy/recover_after", json!(101), "policy.recover_after must be 1 to 100");
+    assert_accepted("policy", json!({ "confirm": false, "flap": { "changes": 0 } }));
+    assert_accepted("policy/flap", json!({ "changes": 32, "within": "24h", "settle": "1s" }));
     for changes in [1, 33] {
         let rule = "policy.flap.changes must be 2 to 32, or 0 for never";
-        refused("policy/flap", json!({ "changes": changes }), rule);
+        assert_rejected("policy/flap", json!({ "changes": changes }), rule);
     }
-    refused("policy/flap", json!({ "within": "59s" }), "policy.flap.within must be 1m to 24h");
-    refused("policy/flap", json!({ "settle": "25h" }), "policy.flap.settle must be 1s to 24h");
+    assert_rejected("policy/flap", json!({ "within": "59s" }), "policy.flap.within must be 1m to 24h");
+    assert_rejected("policy/flap", json!({ "settle": "25h" }), "policy.flap.settle must be 1s to 24h");
 
-    accepted("depends_on", json!(["edge-gateway"]));
-    refused("depends_on", json!(["a", "a"]), "depends_on[1] must not repeat");
-    refused("depends_on", json!(["edge+"]), &format!("depends_on[0] {slug}"));
-    refused(
+    assert_accepted("depends_on", json!(["edge-gateway"]));
+    assert_rejected("depends_on", json!(["a", "a"]), "depends_on[1] must not repeat");
+    assert_rejected("depends_on", json!(["edge+"]), &format!("depends_on[0] {slug_error}"));
+    assert_rejected(
         "depends_on",
-        json!([minimal()["name"]]),
+        json!([minimal_spec()["name"]]),
         "depends_on[0] must not be the monitor itself",
     );
-    refused("depends_on", json!(vec!["a"; 17]), "depends_on must be at most 16 monitors");
+    assert_rejected("depends_on", json!(vec!["a"; 17]), "depends_on must be at most 16 monitors");
 
-    let mut two = with("policy/quorum", json!({ "count": 3 }));
-    two["regions"] = json!(["a", "b"]);
+    let mut two_regions = spec_with("policy/quorum", json!({ "count": 3 }));
+    two_regions["regions"] = json!(["a", "b"]);
     assert_eq!(
-        problems(&two),
+        validation_errors(&two_regions),
         ["policy.quorum must count at least 1 and at most the regions named"]
     );
 }
 
 #[test]
-fn headers_cannot_split_frame_or_route_the_request() {
+fn framing_headers_and_header_injection_are_rejected() {
     for name in ["Host", "host"] {
         let rule = "must not be set: put the name in target, and the server in network.addresses";
-        refused("http/headers", json!({ name: "x" }), &format!("http.headers.{name} {rule}"));
+        assert_rejected("http/headers", json!({ name: "x" }), &format!("http.headers.{name} {rule}"));
     }
     for name in [
         "Transfer-Encoding",
@@ -308,7 +308,7 @@ fn headers_cannot_split_frame_or_route_the_request() {
         "Upgrade",
         "Expect",
     ] {
-        refused(
+        assert_rejected(
             "http/headers",
             json!({ name: "x" }),
             &format!("http.headers.{name} must not be a header that frames or routes the message"),
@@ -316,112 +316,112 @@ fn headers_cannot_split_frame_or_route_the_request() {
     }
 
     for name in ["a b", "a:b", "a\r\nb", "ü", "a\0"] {
-        refused(
+        assert_rejected(
             "http/headers",
             json!({ name: "x" }),
             "http.headers.<redacted> must be a header name (RFC 9110 token)",
         );
     }
-    refused(
+    assert_rejected(
         "http/headers",
         json!({ "": "x" }),
         "http.headers. must be a header name (RFC 9110 token)",
     );
 
     for value in ["a\r\nHost: internal", "a\nb", "\0", "\u{7f}"] {
-        refused(
+        assert_rejected(
             "http/headers",
             json!({ "X-A": value }),
             "http.headers.X-A must have a value without control characters",
         );
     }
 
-    refused(
+    assert_rejected(
         "http/headers",
         json!({ "X-A": "1", "x-a": "2" }),
         "http.headers.x-a must not repeat a header in other letters",
     );
-    refused(
+    assert_rejected(
         "http/headers",
         json!({ "X-A": "a".repeat(1_000_000) }),
         "http.headers must be at most 16384 bytes together",
     );
 
-    let many: serde_json::Map<String, Value> =
+    let too_many_headers: serde_json::Map<String, Value> =
         (0..10_000).map(|n| (format!("x-{n}"), json!("1"))).collect();
     assert_eq!(
-        problems(&with("http/headers", json!(many))),
+        validation_errors(&spec_with("http/headers", json!(too_many_headers))),
         ["http.headers must be at most 64 headers"],
         "one problem, not ten thousand"
     );
-    accepted("http/headers", json!({ "User-Agent": "", "Accept": "a,\tb", "X-Emoji": "é" }));
+    assert_accepted("http/headers", json!({ "User-Agent": "", "Accept": "a,\tb", "X-Emoji": "é" }));
 }
 
 #[test]
-fn bodies_and_expectations() {
-    refused("http/body", json!("x"), "http.body must be absent with GET and HEAD");
-    let mut post = with("http/body", json!("x".repeat(64 * 1024 + 1)));
+fn invalid_bodies_and_expectations_are_rejected() {
+    assert_rejected("http/body", json!("x"), "http.body must be absent with GET and HEAD");
+    let mut post = spec_with("http/body", json!("x".repeat(64 * 1024 + 1)));
     post["http"]["method"] = json!("POST");
-    assert_eq!(problems(&post), ["http.body must be at most 65536 bytes"]);
-    refused("http/redirects", json!(11), "http.redirects must be at most 10");
-    refused("expect/status", json!([]), "expect.status must hold 1 to 32 ranges");
-    refused("expect/body", json!(""), "expect.body must be 1 to 1024 bytes");
-    let mut head = with("expect/body", json!("ok"));
+    assert_eq!(validation_errors(&post), ["http.body must be at most 65536 bytes"]);
+    assert_rejected("http/redirects", json!(11), "http.redirects must be at most 10");
+    assert_rejected("expect/status", json!([]), "expect.status must hold 1 to 32 ranges");
+    assert_rejected("expect/body", json!(""), "expect.body must be 1 to 1024 bytes");
+    let mut head = spec_with("expect/body", json!("ok"));
     head["http"] = json!({ "method": "HEAD" });
-    assert_eq!(problems(&head), ["expect.body must be absent with HEAD, whose answer has no body"]);
-    refused("expect/certificate_days", json!(0), "expect.certificate_days must be 1 to 3650");
-    refused("warn/certificate_days", json!(3651), "warn.certificate_days must be 1 to 3650");
+    assert_eq!(validation_errors(&head), ["expect.body must be absent with HEAD, whose answer has no body"]);
+    assert_rejected("expect/certificate_days", json!(0), "expect.certificate_days must be 1 to 3650");
+    assert_rejected("warn/certificate_days", json!(3651), "warn.certificate_days must be 1 to 3650");
 }
 
 #[test]
-fn every_broken_rule_is_named_at_once() {
-    let found =
-        problems(&json!({ "name": "+", "target": "ftp://x", "interval": "1ms", "regions": [] }));
+fn all_validation_errors_are_reported_together() {
+    let errors =
+        validation_errors(&json!({ "name": "+", "target": "ftp://x", "interval": "1ms", "regions": [] }));
     for field in ["name ", "target ", "interval ", "regions "] {
-        assert!(found.iter().any(|p| p.starts_with(field)), "{field}: {found:?}");
+        assert!(errors.iter().any(|error| error.starts_with(field)), "{field}: {errors:?}");
     }
 }
 
 proptest! {
     /// Any input must produce either a monitor or a non-empty list of errors.
     #[test]
-    fn no_bytes_panic(bytes in proptest::collection::vec(any::<u8>(), 0..256)) {
+    fn parsing_arbitrary_bytes_never_panics(bytes in proptest::collection::vec(any::<u8>(), 0..256)) {
         if let Err(problems) = MonitorSpec::from_json(&bytes) {
             prop_assert!(!problems.is_empty());
         }
     }
 
     #[test]
-    fn an_accepted_monitor_survives_its_own_text(interval in 1u64..86_400, redirects in 0u8..=10, status in 100u16..600, tail in "[a-z0-9/?=&.-]{0,20}") {
+    fn valid_monitor_round_trips_through_json(interval in 1u64..86_400, redirects in 0u8..=10, status in 100u16..600, tail in "[a-z0-9/?=&.-]{0,20}") {
         let spec = json!({
             "name": "a", "target": format!("https://example.com/{tail}"), "interval": format!("{interval}s"),
             "http": { "redirects": redirects }, "expect": { "status": [status.to_string()] },
         });
-        let read = MonitorSpec::from_json(spec.to_string().as_bytes());
-        let read = read.map_err(|problems| TestCaseError::fail(format!("{problems:?}")))?;
-        let again = MonitorSpec::from_json(&serde_json::to_vec(&read).expect("JSON"));
-        prop_assert_eq!(again, Ok(read));
+        let result = MonitorSpec::from_json(spec.to_string().as_bytes());
+        let parsed = result.map_err(|problems| TestCaseError::fail(format!("{problems:?}")))?;
+        let reparsed = MonitorSpec::from_json(&serde_json::to_vec(&parsed).expect("JSON"));
+        prop_assert_eq!(reparsed, Ok(parsed));
     }
 }
 
 #[test]
-fn addresses_keep_to_the_family() {
-    accepted("network", json!({ "family": "ipv4", "addresses": ["192.0.2.1", "10.0.0.1"] }));
-    accepted("network", json!({ "addresses": ["192.0.2.1", "2001:db8::1"] }));
-    let many: Vec<String> = (0..17).map(|n| format!("192.0.2.{n}")).collect();
-    refused("network/addresses", json!(many), "network.addresses must be at most 16 addresses");
-    refused(
+fn network_addresses_are_validated() {
+    assert_accepted("network", json!({ "family": "ipv4", "addresses": ["192.0.2.1", "10.0.0.1"] }));
+    assert_accepted("network", json!({ "addresses": ["192.0.2.1", "2001:db8::1"] }));
+    let too_many_addresses: Vec<String> = (0..17).map(|n| format!("192.0.2.{n}")).collect();
+    assert_rejected("network/addresses", json!(too_many_addresses), "network.addresses must be at most 16 addresses");
+    assert_rejected(
         "network",
         json!({ "family": "ipv6", "addresses": ["192.0.2.1"] }),
         "network.addresses[0] must be an IPv6 address, as network.family says",
     );
-    refused(
+    assert_rejected(
         "network/addresses",
         json!(["192.0.2.1", "192.0.2.1"]),
         "network.addresses[1] must not repeat",
     );
     for metadata in ["169.254.169.254", "::ffff:169.254.169.254", "fd00:ec2::254"] {
-        refused(
+        assert_rejected(
             "network/addresses",
             json!([metadata]),
             "network.addresses[0] must not be a cloud metadata service",
@@ -430,19 +430,19 @@ fn addresses_keep_to_the_family() {
 }
 
 #[test]
-fn a_version_must_be_possible() {
+fn unsupported_http_versions_are_rejected() {
     for version in ["auto", "1.1", "2", "3"] {
-        accepted("http", json!({ "version": version }));
+        assert_accepted("http", json!({ "version": version }));
     }
 
-    let plain = |version: &str| {
-        let mut spec = with("http", json!({ "version": version }));
+    let cleartext_errors = |version: &str| {
+        let mut spec = spec_with("http", json!({ "version": version }));
         spec["target"] = json!("http://api.example.com/");
-        problems(&spec)
+        validation_errors(&spec)
     };
-    assert_eq!(plain("2"), Vec::<String>::new());
-    assert_eq!(plain("3"), ["http.version must not be 3 unless the target is https"]);
-    refused(
+    assert_eq!(cleartext_errors("2"), Vec::<String>::new());
+    assert_eq!(cleartext_errors("3"), ["http.version must not be 3 unless the target is https"]);
+    assert_rejected(
         "http",
         json!({ "version": "1.0" }),
         "http.version must be one of `auto`, `1.1`, `2`, `3`",
@@ -450,29 +450,29 @@ fn a_version_must_be_possible() {
 }
 
 #[test]
-fn credentials_cannot_split_the_request() {
-    accepted("http", json!({ "auth": { "basic": { "username": "", "password": "p:\u{e4}" } } }));
-    accepted("http", json!({ "auth": { "bearer": "abc.DEF-_~+/==" } }));
+fn malformed_credentials_are_rejected() {
+    assert_accepted("http", json!({ "auth": { "basic": { "username": "", "password": "p:\u{e4}" } } }));
+    assert_accepted("http", json!({ "auth": { "bearer": "abc.DEF-_~+/==" } }));
     for username in ["a:b", "a\r\nX: 1", "\u{0}", &"x".repeat(4_097)] {
-        refused(
+        assert_rejected(
             "http",
             json!({ "auth": { "basic": { "username": username, "password": "" } } }),
             "http.auth.basic.username must be at most 4096 bytes without control characters or a colon",
         );
     }
-    refused(
+    assert_rejected(
         "http",
         json!({ "auth": { "basic": { "username": "", "password": "\n" } } }),
         "http.auth.basic.password must be at most 4096 bytes without control characters",
     );
     for token in ["", "a b", "a\r\n", "\u{e4}", &"x".repeat(4_097)] {
-        refused(
+        assert_rejected(
             "http",
             json!({ "auth": { "bearer": token } }),
             "http.auth.bearer must be the token alone, without the word Bearer: 1 to 4096 letters, digits and -._~+/=",
         );
     }
-    refused(
+    assert_rejected(
         "http",
         json!({ "auth": { "bearer": "t" }, "headers": { "AUTHORIZATION": "x" } }),
         "http.auth must be absent when http.headers hold Authorization",
@@ -480,51 +480,51 @@ fn credentials_cannot_split_the_request() {
 }
 
 #[test]
-fn a_proxy_is_a_url_without_a_path() {
+fn invalid_or_conflicting_proxy_is_rejected() {
     for proxy in ["http://proxy:3128", "https://u:p@proxy.example.com:443", "socks5://[::1]:1080/"]
     {
-        accepted("http", json!({ "proxy": proxy }));
+        assert_accepted("http", json!({ "proxy": proxy }));
     }
-    refused(
+    assert_rejected(
         "http",
         json!({ "proxy": "proxy:3128" }),
         "http.proxy must be http://, https:// or socks5:// with a host and a port, such as http://proxy.example.com:3128",
     );
-    refused(
+    assert_rejected(
         "http",
         json!({ "proxy": "http://169.254.169.254:80" }),
         "http.proxy must not be a cloud metadata service",
     );
-    refused(
+    assert_rejected(
         "http",
         json!({ "proxy": format!("http://{}:1", "x".repeat(2_048)) }),
         "http.proxy must be at most 2048 bytes",
     );
-    refused(
+    assert_rejected(
         "http",
         json!({ "proxy": "http://proxy:3128", "version": "3" }),
         "http.proxy must be absent with http.version 3, which no proxy carries",
     );
 
-    let mut spec = with("http", json!({ "proxy": "http://proxy:3128" }));
+    let mut spec = spec_with("http", json!({ "proxy": "http://proxy:3128" }));
     spec["network"] = json!({ "addresses": ["192.0.2.1"] });
     assert_eq!(
-        problems(&spec),
+        validation_errors(&spec),
         ["network.addresses must be absent with http.proxy, which looks the target up itself"]
     );
 
-    let mut spec = with("http", json!({ "proxy": "http://proxy:3128", "version": "2" }));
+    let mut spec = spec_with("http", json!({ "proxy": "http://proxy:3128", "version": "2" }));
     spec["target"] = json!("http://api.example.com/");
-    assert_eq!(problems(&spec), ["http.proxy must be socks5:// for http.version 2 without TLS"]);
+    assert_eq!(validation_errors(&spec), ["http.proxy must be socks5:// for http.version 2 without TLS"]);
 }
 
 #[test]
-fn a_body_limit_has_a_ceiling() {
+fn out_of_range_body_limit_is_rejected() {
     for limit in [1, 65_536, 1_048_576, 16_777_216] {
-        accepted("http", json!({ "body_limit": limit }));
+        assert_accepted("http", json!({ "body_limit": limit }));
     }
     for limit in [0, 16_777_217, u32::MAX] {
-        refused(
+        assert_rejected(
             "http",
             json!({ "body_limit": limit }),
             "http.body_limit must be 1 to 16777216 bytes",
@@ -533,27 +533,27 @@ fn a_body_limit_has_a_ceiling() {
 }
 
 #[test]
-fn echo_requests_fit_into_the_timeout() {
-    let with = |icmp: Value, more: Value| {
+fn out_of_range_icmp_options_are_rejected() {
+    let icmp_errors = |icmp: Value, overrides: Value| {
         let mut spec =
             json!({ "name": "gate", "kind": "icmp", "target": "gate.example", "icmp": icmp });
-        for (key, value) in more.as_object().expect("an object") {
+        for (key, value) in overrides.as_object().expect("an object") {
             spec[key] = value.clone();
         }
-        problems(&spec)
+        validation_errors(&spec)
     };
 
-    let none = json!({});
-    for good in [
+    let no_overrides = json!({});
+    for valid in [
         json!({}),
         json!({ "packets": 100, "spacing": "100ms" }),
         json!({ "packets": 1, "spacing": "10s", "size": 16, "ttl": 1, "dont_fragment": true }),
         json!({ "packets": 2, "spacing": "10ms", "size": 1472, "ttl": 255 }),
     ] {
-        assert_eq!(with(good.clone(), none.clone()), Vec::<String>::new(), "{good}");
+        assert_eq!(icmp_errors(valid.clone(), no_overrides.clone()), Vec::<String>::new(), "{valid}");
     }
 
-    for (icmp, says) in [
+    for (icmp, expected) in [
         (json!({ "packets": 0 }), "icmp.packets must be 1 to 100"),
         (json!({ "packets": 101, "spacing": "10ms" }), "icmp.packets must be 1 to 100"),
         (json!({ "spacing": "9ms" }), "icmp.spacing must be 10ms to 10s"),
@@ -566,27 +566,27 @@ fn echo_requests_fit_into_the_timeout() {
         (json!({ "size": 1473 }), "icmp.size must be 16 to 1472"),
         (json!({ "ttl": 0 }), "icmp.ttl must be 1 to 255"),
     ] {
-        let found = with(icmp.clone(), none.clone());
-        assert!(found.iter().any(|problem| problem == says), "{icmp}: {found:?}");
+        let errors = icmp_errors(icmp.clone(), no_overrides.clone());
+        assert!(errors.iter().any(|problem| problem == expected), "{icmp}: {errors:?}");
     }
 
-    for (rules, says) in [
+    for (thresholds, expected) in [
         (json!({ "loss": 100 }), "expect.loss must be 0 to 99"),
         (json!({ "jitter": "0s" }), "expect.jitter must be more than 0"),
         (json!({ "jitter": "11s" }), "expect.jitter must be at most the timeout (10s)"),
     ] {
-        assert_eq!(with(json!({}), json!({ "expect": rules })), [says]);
-        let says = says.replace("expect", "warn");
-        assert_eq!(with(json!({}), json!({ "warn": rules })), [says]);
+        assert_eq!(icmp_errors(json!({}), json!({ "expect": thresholds })), [expected]);
+        let expected = expected.replace("expect", "warn");
+        assert_eq!(icmp_errors(json!({}), json!({ "warn": thresholds })), [expected]);
     }
     assert_eq!(
-        with(json!({ "packets": 1 }), json!({ "expect": { "jitter": "1ms" } })),
+        icmp_errors(json!({ "packets": 1 }), json!({ "expect": { "jitter": "1ms" } })),
         ["expect.jitter must be absent unless icmp.packets is at least 2"]
     );
 }
 
 #[test]
-fn a_value_that_cannot_be_read_is_not_quoted() {
+fn errors_never_quote_invalid_values() {
     for (pointer, value) in [
         ("http/body", json!(["s3cret, expected s3cret"])),
         ("http/auth", json!("s3cret, expected s3cret")),
@@ -601,48 +601,48 @@ fn a_value_that_cannot_be_read_is_not_quoted() {
         ("tls/min_version", json!("s3cret")),
         ("dns/record", json!("s3cret")),
     ] {
-        for problem in problems(&with(pointer, value.clone())) {
+        for problem in validation_errors(&spec_with(pointer, value.clone())) {
             let (_, rule) = problem.split_once(' ').expect("a field and its rule");
-            let told = rule.contains("s3cret");
-            assert!(!told && rule.starts_with("must "), "{pointer} = {value}: {problem:?}");
+            let leaks_secret = rule.contains("s3cret");
+            assert!(!leaks_secret && rule.starts_with("must "), "{pointer} = {value}: {problem:?}");
         }
     }
 }
 
 #[test]
-fn the_family_allows_the_address_that_is_written_out() {
-    let found = |kind: &str, target: &str, more: Value| {
+fn ip_literal_must_match_address_family() {
+    let errors_for = |kind: &str, target: &str, overrides: Value| {
         let mut spec = json!({ "name": "a", "kind": kind, "target": target });
-        for (key, value) in more.as_object().expect("sections") {
+        for (key, value) in overrides.as_object().expect("sections") {
             spec[key] = value.clone();
         }
-        problems(&spec)
+        validation_errors(&spec)
     };
     let (v4, v6) = (json!({ "family": "ipv4" }), json!({ "family": "ipv6" }));
-    let proxied = |proxy: &str| json!({ "http": { "proxy": proxy }, "network": v6 });
-    let asked = |server: &str| json!({ "dns": { "server": server }, "network": v6 });
+    let with_proxy = |proxy: &str| json!({ "http": { "proxy": proxy }, "network": v6 });
+    let with_dns_server = |server: &str| json!({ "dns": { "server": server }, "network": v6 });
 
-    for (kind, target, more, field) in [
+    for (kind, target, overrides, field) in [
         ("http", "http://192.0.2.1/", json!({ "network": v6 }), "target"),
         ("http", "https://[2001:db8::1]:8443/", json!({ "network": v4 }), "target"),
         ("tcp", "192.0.2.1:25", json!({ "network": v6 }), "target"),
         ("tls", "[2001:db8::1]:443", json!({ "network": v4 }), "target"),
         ("icmp", "192.0.2.1", json!({ "network": v6 }), "target"),
-        ("http", "https://example.com", proxied("http://192.0.2.1:3128"), "http.proxy"),
-        ("dns", "example.com", asked("192.0.2.1:53"), "dns.server"),
+        ("http", "https://example.com", with_proxy("http://192.0.2.1:3128"), "http.proxy"),
+        ("dns", "example.com", with_dns_server("192.0.2.1:53"), "dns.server"),
     ] {
-        let says = format!("network.family must allow the address that {field} names");
-        assert_eq!(found(kind, target, more), [says], "{kind} {target}");
+        let expected = format!("network.family must allow the address that {field} names");
+        assert_eq!(errors_for(kind, target, overrides), [expected], "{kind} {target}");
     }
 
-    let moved = json!({ "network": { "family": "ipv6", "addresses": ["2001:db8::1"] } });
-    for (kind, target, more) in [
+    let address_override = json!({ "network": { "family": "ipv6", "addresses": ["2001:db8::1"] } });
+    for (kind, target, overrides) in [
         ("http", "http://192.0.2.1/", json!({ "network": v4 })),
         ("http", "http://example.com/", json!({ "network": v6 })),
-        ("http", "http://192.0.2.1/", moved),
-        ("http", "http://192.0.2.1/", proxied("http://[2001:db8::1]:3128")),
-        ("dns", "example.com", asked("[2001:db8::1]:53")),
+        ("http", "http://192.0.2.1/", address_override),
+        ("http", "http://192.0.2.1/", with_proxy("http://[2001:db8::1]:3128")),
+        ("dns", "example.com", with_dns_server("[2001:db8::1]:53")),
     ] {
-        assert_eq!(found(kind, target, more), Vec::<String>::new(), "{kind} {target}");
+        assert_eq!(errors_for(kind, target, overrides), Vec::<String>::new(), "{kind} {target}");
     }
 }

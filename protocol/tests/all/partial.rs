@@ -1,10 +1,10 @@
 //! Tests for the options that detect partial outages.
 
-use hyperverge_protocol::monitor::{MonitorSpec, for_agents};
+use hyperverge_protocol::monitor::{MonitorSpec, to_agent_json};
 use serde_json::{Value, json};
 
 /// Returns the monitor's stored JSON form, or its validation errors.
-fn read(mut fields: Value) -> Result<Value, String> {
+fn parse_monitor(mut fields: Value) -> Result<Value, String> {
     (fields["name"], fields["target"]) = (json!("shop"), json!("https://example.com/"));
     let spec = MonitorSpec::from_json(fields.to_string().as_bytes());
     spec.map(|spec| json!(spec))
@@ -12,34 +12,34 @@ fn read(mut fields: Value) -> Result<Value, String> {
 }
 
 #[test]
-fn failure_rate_takes_shares_or_a_switch() {
-    let rate = |rate| read(json!({ "policy": { "failure_rate": rate } }));
+fn failure_rate_accepts_percentages_or_boolean() {
+    let rate = |rate| parse_monitor(json!({ "policy": { "failure_rate": rate } }));
     let stored = |value| rate(value).unwrap()["policy"]["failure_rate"].clone();
     assert_eq!([json!(false), json!(" Off ")].map(stored), [false, false]);
     assert_eq!([json!(true), json!({})].map(stored), [Value::Null, Value::Null]);
     assert_eq!(stored(json!({ "degraded": "10 %" })), json!({ "degraded": "10%", "down": "50%" }));
 
-    for (value, rule) in [
+    for (value, expected) in [
         (json!({ "degraded": 0.1 }), "whole percent"),
         (json!({ "degraded": "1%" }), "5% to 90%"),
         (json!({ "degraded": "60%" }), "at most policy.failure_rate.down"),
         (json!("10%"), "`false`, or shares"),
     ] {
-        let refusal = rate(value).unwrap_err();
-        assert!(refusal.contains(rule), "{refusal}");
+        let error = rate(value).unwrap_err();
+        assert!(error.contains(expected), "{error}");
     }
-    assert!(!for_agents(rate(json!(false)).unwrap().to_string()).contains("failure_rate"));
+    assert!(!to_agent_json(rate(json!(false)).unwrap().to_string()).contains("failure_rate"));
 }
 
 #[test]
-fn refusals_name_the_remedy() {
+fn errors_explain_how_to_fix_conflicts() {
     let proxied = json!({ "http": { "proxy": "http://proxy.test:3128" }, "network": { "each_address": true } });
-    for (fields, rule) in [
+    for (fields, expected) in [
         (json!({ "http": { "headers": { "Host": "shop.test" } } }), "network.addresses"),
         (json!({ "http": { "node_header": "Set-Cookie" } }), "would show the cookie"),
         (proxied, "with http.proxy"),
     ] {
-        let refusal = read(fields).unwrap_err();
-        assert!(refusal.contains(rule), "{refusal}");
+        let error = parse_monitor(fields).unwrap_err();
+        assert!(error.contains(expected), "{error}");
     }
 }

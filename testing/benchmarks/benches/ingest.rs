@@ -214,7 +214,7 @@ impl Bench {
         let number = agent.next_number;
         agent.next_number += 1;
 
-        let fingerprint = Fingerprint::of(&agent.source.public_key);
+        let fingerprint = Fingerprint::from_key(&agent.source.public_key);
         let rows = monitors.map(|index| {
             let well = row(self.monitors[index], slot, interval_ms);
             if fails(index) { failed(well) } else { well }
@@ -301,7 +301,7 @@ async fn enrol(
 ) -> Agent {
     let key = SigningKey::from_bytes(&[index as u8 + 1; 32]);
     let public_key = key.verifying_key();
-    let (region_id, agent_id) = (clock::new_id(), Fingerprint::of(&public_key).to_string());
+    let (region_id, agent_id) = (clock::new_id(), Fingerprint::from_key(&public_key).to_string());
     regions::insert(
         tx,
         organisation_id,

@@ -12,7 +12,7 @@ use hyperverge_control_core::time::{TimeDelta, Timestamp};
 use hyperverge_protocol::envelope::{self, Purpose};
 use hyperverge_protocol::frame;
 use hyperverge_protocol::identity::Fingerprint;
-use hyperverge_protocol::limits::SET_PART_BYTES;
+use hyperverge_protocol::limits::MAX_SET_PART_BYTES;
 use hyperverge_protocol::wire::{
     Assignment, AssignmentPart, AssignmentSet, ControlFrame, SetManifest, SetPart, control_frame,
 };
@@ -58,7 +58,7 @@ impl Workload {
         let version = clock::wall_ms().unsigned_abs();
         let payloads = self.parts(starts_ms);
         let set = AssignmentSet {
-            agent_id: Bytes::copy_from_slice(Fingerprint::of(agent).as_bytes()),
+            agent_id: Bytes::copy_from_slice(Fingerprint::from_key(agent).as_bytes()),
             version,
             issued_ms: clock::wall_ms(),
             lifetime_ms: 86_400_000,
@@ -86,7 +86,7 @@ impl Workload {
         for (index, spec) in (0u32..).zip(&self.specs) {
             let assignment = self.assignment(index, spec, starts_ms);
             let length = assignment.encoded_len() + 8;
-            if bytes + length > SET_PART_BYTES {
+            if bytes + length > MAX_SET_PART_BYTES {
                 parts.push(part.encode_to_vec().into());
                 part.assignments.clear();
                 bytes = 0;

@@ -161,7 +161,7 @@ impl Plane {
     fn answer(&self, frame: AgentFrame, peer: &VerifyingKey) -> anyhow::Result<Vec<Bytes>> {
         match frame.body.context("a frame without a body")? {
             agent_frame::Body::Enroll(_) | agent_frame::Body::Standing(_) => {
-                let agent_id = Bytes::copy_from_slice(Fingerprint::of(peer).as_bytes());
+                let agent_id = Bytes::copy_from_slice(Fingerprint::from_key(peer).as_bytes());
                 let enrolled = Enrolled { agent_id, region: REGION.to_owned() };
                 Ok(vec![encode(control_frame::Body::Enrolled(enrolled))?])
             }

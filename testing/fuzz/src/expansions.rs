@@ -6,9 +6,9 @@ use hyperverge_control_core::secrets::named::{
     NamedSecret, VALUE_BYTES, check_monitor, fill_monitor,
 };
 use hyperverge_control_core::secrets::redact;
-use hyperverge_protocol::limits::{MESSAGE_BYTES, SAMPLE_BYTES};
+use hyperverge_protocol::limits::{MAX_MESSAGE_BYTES, MAX_SAMPLE_BYTES};
 use hyperverge_protocol::monitor::MonitorSpec;
-use hyperverge_protocol::placeholders::{filled, time};
+use hyperverge_protocol::placeholders::{expand_template, time};
 use hyperverge_protocol::redaction::redact_row;
 use hyperverge_protocol::wire::ResultRow;
 use serde_json::json;
@@ -37,7 +37,7 @@ fn expand(input: &[u8]) -> bool {
     let (name, hosts) = ("K".to_owned(), vec!["a.example".to_owned()]);
     let secrets = [("k".to_owned(), NamedSecret { name, hosts, value: "\"".repeat(VALUE_BYTES) })];
 
-    filled(&text, |name| time(name, 0).unwrap_or_default());
+    expand_template(&text, |name| time(name, 0).unwrap_or_default());
     check_monitor(&redact(&spec), None, Vec::new());
     check_monitor(&spec, None, Vec::new()).is_empty()
         && fill_monitor(&spec, &secrets.into()).is_ok()
@@ -45,10 +45,10 @@ fn expand(input: &[u8]) -> bool {
 
 fn hide(input: &[u8]) -> bool {
     let mut message = String::from_utf8_lossy(input).into_owned();
-    message.truncate(message.floor_char_boundary(MESSAGE_BYTES));
-    let sample = input[..input.len().min(SAMPLE_BYTES)].to_vec().into();
+    message.truncate(message.floor_char_boundary(MAX_MESSAGE_BYTES));
+    let sample = input[..input.len().min(MAX_SAMPLE_BYTES)].to_vec().into();
     let mut row = ResultRow { message, sample, ..ResultRow::default() };
     redact_row(&mut row);
-    assert!(row.message.len() <= MESSAGE_BYTES && row.sample.len() <= SAMPLE_BYTES);
+    assert!(row.message.len() <= MAX_MESSAGE_BYTES && row.sample.len() <= MAX_SAMPLE_BYTES);
     row.sample != input
 }

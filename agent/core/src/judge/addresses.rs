@@ -29,7 +29,7 @@ pub fn of_addresses(mut checks: Vec<(IpAddr, Observation)>) -> Observation {
         let expires_s = seen.certificate_expires_s.unwrap_or(i64::MAX);
         (std::cmp::Reverse(seen.outcome), expires_s, std::cmp::Reverse(slowest))
     });
-    let none = || Observation::bare(Outcome::Fail, Some(Reason::DnsNoAddress), "it has no address");
+    let none = || Observation::new(Outcome::Fail, Some(Reason::DnsNoAddress), "it has no address");
     let mut whole = Observation { certificate_expires_s: expires_s, ..worst.unwrap_or_else(none) };
     if failed.is_empty() || all == 1 {
         return whole;
@@ -65,7 +65,7 @@ mod tests {
     fn joined(outcomes: &[Outcome]) -> (Outcome, String) {
         let check = |(last, outcome): (u8, &Outcome)| {
             let message = if *outcome == Outcome::Ok { "" } else { "no" };
-            (IpAddr::from([192, 0, 2, last]), Observation::bare(*outcome, None, message))
+            (IpAddr::from([192, 0, 2, last]), Observation::new(*outcome, None, message))
         };
         let whole = of_addresses((1..).zip(outcomes).map(check).collect());
         (whole.outcome, whole.message)

@@ -2,7 +2,7 @@
 //! expressions.
 
 use super::Judgement;
-use hyperverge_protocol::expression::{Expression, Facts, Rule, Uses};
+use hyperverge_protocol::expression::{Expression, Facts, CompileError, ResponseUsage};
 use hyperverge_protocol::failure::FailureMessage;
 use hyperverge_protocol::monitor::{Kind, MonitorSpec};
 use hyperverge_protocol::outcome::{Measurements, Reason};
@@ -26,7 +26,7 @@ impl Assertions {
     /// Compiles the expressions in `spec`. A flow step is passed as an `http` spec that contains
     /// only that step.
     pub(super) fn new(spec: &MonitorSpec) -> Result<Self, FieldProblem> {
-        let refused = |field: String| move |rule: Rule| FieldProblem::new(field, rule.to_string());
+        let refused = |field: String| move |rule: CompileError| FieldProblem::new(field, rule.to_string());
         let test = |field, source| Expression::parse(source, spec.kind).map_err(refused(field));
         let named = |field: &str, sources: &BTreeMap<String, String>| {
             let compile = |(name, source): (&String, &String)| {
@@ -50,10 +50,10 @@ impl Assertions {
         })
     }
 
-    pub(super) fn uses(&self) -> Uses {
+    pub(super) fn uses(&self) -> ResponseUsage {
         let named = self.measures.iter().chain(&self.takes).map(|(_, expression)| expression);
         let all = self.expressions.iter().chain(named).chain(self.until.as_deref());
-        all.map(Expression::uses).fold(Uses::default(), |all, one| Uses {
+        all.map(Expression::response_usage).fold(ResponseUsage::default(), |all, one| ResponseUsage {
             body: all.body || one.body,
             headers: all.headers || one.headers,
         })
@@ -61,7 +61,7 @@ impl Assertions {
 
     /// Returns the index of the first assertion that requires something to be absent from the body.
     pub(super) fn denial(&self) -> Option<usize> {
-        self.expressions.iter().position(Expression::denies_body)
+        self.expressions.iter().position(Expression::has_negated_body_test)
     }
 
     pub(super) fn must(&self, facts: &Facts<'_>) -> Result<(), Judgement> {
@@ -70,7 +70,7 @@ impl Assertions {
 
     /// Returns `true` if all assertions that read the body pass.
     pub(super) fn hold_for_body(&self, facts: &Facts<'_>) -> bool {
-        self.expressions.iter().all(|it| !it.uses().body || it.verify(facts).is_ok())
+        self.expressions.iter().all(|it| !it.response_usage().body || it.verify(facts).is_ok())
     }
 
     /// Checks the step's `until` condition. An error means that the step must be repeated.

@@ -6,7 +6,7 @@
 use super::charset::Charset;
 use super::{Answer, Judgement, WantsBody};
 use hyperverge_protocol::failure::FailureMessage;
-use hyperverge_protocol::limits::SAMPLE_BYTES;
+use hyperverge_protocol::limits::MAX_SAMPLE_BYTES;
 use hyperverge_protocol::monitor::{Aspect, MonitorSpec};
 use hyperverge_protocol::outcome::Reason;
 use hyperverge_protocol::pattern::Pattern;
@@ -63,7 +63,7 @@ impl Body {
     pub(super) fn reader(&self) -> BodyReader<'_> {
         let keep = match self.wants() {
             WantsBody::Whole => usize::MAX,
-            WantsBody::Search | WantsBody::Count => SAMPLE_BYTES,
+            WantsBody::Search | WantsBody::Count => MAX_SAMPLE_BYTES,
         };
         BodyReader {
             text: self.text.as_deref().map(Search::new),
@@ -175,7 +175,7 @@ impl<'a> BodyReader<'a> {
             text: None,
             without: None,
             charset: Charset::Utf8,
-            keep: SAMPLE_BYTES,
+            keep: MAX_SAMPLE_BYTES,
             kept: Vec::new(),
             bytes: 0,
             cut: false,
@@ -260,10 +260,10 @@ impl<'a> BodyReader<'a> {
         }
     }
 
-    /// Returns up to [`SAMPLE_BYTES`] from the start of the body.
+    /// Returns up to [`MAX_SAMPLE_BYTES`] from the start of the body.
     pub fn into_sample(mut self) -> Vec<u8> {
-        if self.kept.len() > SAMPLE_BYTES {
-            self.kept.truncate(SAMPLE_BYTES);
+        if self.kept.len() > MAX_SAMPLE_BYTES {
+            self.kept.truncate(MAX_SAMPLE_BYTES);
             self.kept.shrink_to_fit();
         }
         self.kept
@@ -344,13 +344,13 @@ mod tests {
 
         let long = vec![b'x'; 5_000];
         let (_, cut, bytes, sample) = read(&body, &[&long], 10_000);
-        assert_eq!((cut, bytes, sample.len()), (false, 5_000, SAMPLE_BYTES));
+        assert_eq!((cut, bytes, sample.len()), (false, 5_000, MAX_SAMPLE_BYTES));
 
         let whole = Body { whole: true, ..body };
         let mut reader = whole.reader();
         assert!(reader.take(&long, 10_000));
         assert_eq!(reader.answer(&[]).body.len(), 5_000);
-        assert_eq!(reader.into_sample().len(), SAMPLE_BYTES);
+        assert_eq!(reader.into_sample().len(), MAX_SAMPLE_BYTES);
     }
 
     proptest! {

@@ -3,7 +3,7 @@
 
 use super::Judgement;
 use hyperverge_protocol::failure::{FailureMessage, Observed};
-use hyperverge_protocol::monitor::{MonitorSpec, Share};
+use hyperverge_protocol::monitor::{MonitorSpec, Percentage};
 use hyperverge_protocol::outcome::{Observation, Reason};
 
 const HOUR_S: i64 = 3600;
@@ -23,7 +23,7 @@ struct AtLeast {
 }
 
 /// A validity threshold, as `(whole days, percentage of the certificate's lifetime)`.
-type Leads = (Option<u32>, Option<Share>);
+type Leads = (Option<u32>, Option<Percentage>);
 
 impl Certificate {
     pub(super) fn new(spec: &MonitorSpec) -> Self {
@@ -85,7 +85,7 @@ fn short(
         (Some(days), _) if left_s.is_none_or(|left| left.div_euclid(DAY_S) < i64::from(days)) => {
             format!("{days}")
         }
-        (_, Some(Share(share))) => {
+        (_, Some(Percentage(share))) => {
             let wanted_s = lifetime_s.saturating_mul(i64::from(share)) / 100;
             if left_s.is_some_and(|left| left >= wanted_s) {
                 return None;
@@ -129,7 +129,7 @@ mod tests {
             r#"{{"name": "a", "target": "https://a.test", "expect": {expect}, "warn": {warn}}}"#
         );
         let spec = MonitorSpec::from_json(spec.as_bytes()).expect("a monitor");
-        let mut seen = Observation::bare(Outcome::Ok, None, "");
+        let mut seen = Observation::new(Outcome::Ok, None, "");
         seen.certificate_expires_s = Some(NOW_S + 40 * DAY_S);
         seen.details_mut().tls = Some(TlsFacts {
             leaf_expires_s: NOW_S + 40 * DAY_S,
@@ -157,7 +157,7 @@ mod tests {
         ] {
             let spec = format!(r#"{{"name": "a", "target": "http://a.test"{sections}}}"#);
             let spec = MonitorSpec::from_json(spec.as_bytes()).expect("a monitor");
-            let seen = Observation::bare(Outcome::Ok, None, "");
+            let seen = Observation::new(Outcome::Ok, None, "");
             let rules = Certificate::new(&spec);
             let judged = rules.must(&seen, NOW_S).and_then(|()| rules.should(&seen, NOW_S));
             let judged = judged.err().map(|judgement| (judgement.outcome, judgement.reason));
@@ -178,7 +178,7 @@ mod tests {
             let spec =
                 br#"{"name": "a", "target": "https://a.test", "expect": {"chain_days": 10}}"#;
             let rules = Certificate::new(&MonitorSpec::from_json(spec).expect("a monitor"));
-            let mut seen = Observation::bare(Outcome::Ok, None, "");
+            let mut seen = Observation::new(Outcome::Ok, None, "");
             seen.details_mut().tls = Some(TlsFacts {
                 chain_expires_s: NOW_S + 10 * DAY_S - 1,
                 chain_subject: subject.to_owned(),
@@ -220,7 +220,7 @@ mod tests {
         ] {
             let spec = br#"{"name": "a", "target": "https://a.test", "warn": {"certificate_days": "25%"}}"#;
             let rules = Certificate::new(&MonitorSpec::from_json(spec).expect("a monitor"));
-            let mut seen = Observation::bare(Outcome::Ok, None, "");
+            let mut seen = Observation::new(Outcome::Ok, None, "");
             seen.certificate_expires_s = Some(NOW_S + left * DAY_S);
             seen.details_mut().tls =
                 Some(TlsFacts { lifetime_s: lifetime * DAY_S, ..TlsFacts::default() });

@@ -107,7 +107,7 @@ impl Dns {
             .iter()
             .filter_map(|data| RecordData::parse(self.record, data).ok())
             .collect();
-        if let Some(missing) = self.answers.iter().find(|e| !found.iter().any(|f| f.same(e))) {
+        if let Some(missing) = self.answers.iter().find(|e| !found.iter().any(|f| f.is_equivalent(e))) {
             let found = shown(&found);
             return wrong(
                 format!("expected the {record} record {missing}, found {found}"),
@@ -115,7 +115,7 @@ impl Dns {
             );
         }
 
-        let other = found.iter().find(|f| !self.answers.iter().any(|e| f.same(e)));
+        let other = found.iter().find(|f| !self.answers.iter().any(|e| f.is_equivalent(e)));
         // Records that can't be parsed count as unexpected.
         let unread = facts.answers.len() - found.len() + unwritten;
         match other {
@@ -206,7 +206,7 @@ mod tests {
         let spec =
             format!(r#"{{ "name": "a", "kind": "dns", "target": "a.example", {sections} }}"#);
         let spec = MonitorSpec::from_json(spec.as_bytes()).expect("a monitor");
-        let mut seen = Observation::bare(Outcome::Ok, None, "");
+        let mut seen = Observation::new(Outcome::Ok, None, "");
         seen.details_mut().dns = Some(facts);
         let authority: Vec<String> = authority.iter().map(ToString::to_string).collect();
         let answer = Answer { authority: &authority, ..Answer::default() };
@@ -274,7 +274,7 @@ mod tests {
                      "expect": {{ "answers": ["192.0.2.1"]{more} }} }}"#
             );
             let spec = MonitorSpec::from_json(spec.as_bytes()).expect("a monitor");
-            let mut seen = Observation::bare(Outcome::Ok, None, "");
+            let mut seen = Observation::new(Outcome::Ok, None, "");
             seen.details_mut().dns = Some(facts("NOERROR", found));
             let answer = Answer { unwritten, ..Answer::default() };
             let judge = Judge::new(&spec).expect("a judge");

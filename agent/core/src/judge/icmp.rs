@@ -77,7 +77,7 @@ mod tests {
             r#"{{"name":"gate","kind":"icmp","target":"gate.example","icmp":{{"packets":10}},{rules}}}"#
         );
         let spec = MonitorSpec::from_json(json.as_bytes()).expect("a good monitor");
-        let mut seen = Observation::bare(Outcome::Ok, None, "");
+        let mut seen = Observation::new(Outcome::Ok, None, "");
         let facts =
             IcmpFacts { sent, received, jitter_us: Some(jitter_us), ..IcmpFacts::default() };
         seen.details_mut().icmp = Some(facts);

@@ -260,7 +260,7 @@ mod tests {
 
     /// Evaluates an empty response that took 500 ms and whose certificate expires in 10 days.
     fn judged(more: Value) -> Option<(Outcome, Reason)> {
-        let mut seen = Observation::bare(Outcome::Ok, None, "");
+        let mut seen = Observation::new(Outcome::Ok, None, "");
         seen.phases.processing = Some(Duration::from_millis(500));
         seen.certificate_expires_s = Some(10 * 24 * 3600);
         let judgement = judge(more).judge(&seen, &Answer::default(), 0).err()?;

@@ -3,7 +3,7 @@
 use super::Judgement;
 use hyperverge_protocol::expression::Facts;
 use hyperverge_protocol::failure::FailureMessage;
-use hyperverge_protocol::limits::SCHEMA_STEPS;
+use hyperverge_protocol::limits::MAX_SCHEMA_STEPS;
 use hyperverge_protocol::monitor::MonitorSpec;
 use hyperverge_protocol::outcome::Reason;
 use hyperverge_protocol::problem::FieldProblem;
@@ -44,5 +44,5 @@ impl Schemas {
 fn judge(schema: Option<&Schema>, facts: &Facts<'_>) -> Result<(), FailureMessage> {
     let Some(schema) = schema else { return Ok(()) };
     let answer = facts.body_as_json().map_err(|why| format!("the schema cannot apply: {why}"))?;
-    schema.verify(answer, facts.body_bytes(), facts.factor() * SCHEMA_STEPS).map_err(Into::into)
+    schema.verify(answer, facts.body_bytes(), facts.factor() * MAX_SCHEMA_STEPS).map_err(Into::into)
 }

@@ -1,14 +1,14 @@
 //! Runs the rounds of confirmation checks ordered by the control plane (*bursts* on the wire).
 //!
-//! A round checks one monitor immediately, and again [`BURST_SPACING`] after each result. It ends
+//! A round checks one monitor immediately, and again [`CONFIRMATION_SPACING`] after each result. It ends
 //! on the first success, or after the requested number of failures. A hanging target only fails at
-//! the timeout, so if a check has no result within [`BURST_SPACING`], the next check starts
+//! the timeout, so if a check has no result within [`CONFIRMATION_SPACING`], the next check starts
 //! concurrently.
 //!
 //! The extra load is bounded:
 //!
 //! - A monitor has at most [`MAX_IN_FLIGHT_PER_MONITOR`] running checks of either kind. The second
-//!   starts once the first has run for [`BURST_SPACING`].
+//!   starts once the first has run for [`CONFIRMATION_SPACING`].
 //! - The global, per-target and per-tick limits all apply. Confirmation checks bypass the queue
 //!   because they are urgent, and the slow quota because their targets often hang. To compensate,
 //!   the number of rounds is limited.
@@ -21,12 +21,12 @@
 #[cfg(doc)]
 use crate::limits::MONITOR_IN_FLIGHT;
 use crate::limits::{ACTIVE_BURSTS, BURST_SKEW_MS, REMEMBERED_BURSTS};
-use hyperverge_protocol::limits::{BURST_LIFE, BURST_SPACING, STREAK_MAX};
+use hyperverge_protocol::limits::{MAX_CONFIRMATION_TTL, CONFIRMATION_SPACING, STREAK_MAX};
 use std::collections::BTreeMap;
 use uuid::Uuid;
 
-const SPACING_MS: i64 = BURST_SPACING.as_millis() as i64;
-const LIFE_MS: i64 = BURST_LIFE.as_millis() as i64;
+const SPACING_MS: i64 = CONFIRMATION_SPACING.as_millis() as i64;
+const LIFE_MS: i64 = MAX_CONFIRMATION_TTL.as_millis() as i64;
 
 /// A verified order for a round of confirmation checks. Timestamps are in control plane time.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]

@@ -2,10 +2,10 @@
 
 use super::{Assigned, Ticket};
 use crate::missed::{Missed, MissedReason};
-use hyperverge_protocol::limits::SET_LEAD;
+use hyperverge_protocol::limits::ASSIGNMENT_LEAD_TIME;
 use uuid::Uuid;
 
-const LEAD_MS: i64 = SET_LEAD.as_millis() as i64;
+const LEAD_MS: i64 = ASSIGNMENT_LEAD_TIME.as_millis() as i64;
 
 /// A slot that is due and has not started.
 #[derive(Debug, Clone, Copy)]

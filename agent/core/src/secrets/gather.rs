@@ -6,9 +6,9 @@
 use base64::Engine;
 use base64::engine::general_purpose::STANDARD;
 use hyperverge_protocol::monitor::{Auth, MonitorSpec, Step};
-use hyperverge_protocol::placeholders::filled;
+use hyperverge_protocol::placeholders::expand_template;
 use hyperverge_protocol::probes::flow::FlowStep;
-use hyperverge_protocol::redaction::is_open_header;
+use hyperverge_protocol::redaction::is_non_sensitive_header;
 use url::Url;
 
 /// Lowercase substrings that mark a field name as sensitive.
@@ -170,7 +170,7 @@ impl Found {
     /// Adds a flow step's URL, headers and body. Placeholders are stripped, because only the
     /// literal text can be a secret.
     fn step(&mut self, target: &str, step: &FlowStep) {
-        let split = |text: &str, mark: &str| filled(text, |_| mark.to_owned());
+        let split = |text: &str, mark: &str| expand_template(text, |_| mark.to_owned());
         self.url(&split(&step.address(target), "&"));
         for (name, value) in &step.headers {
             self.header(name, split(value, " ").trim());
@@ -181,7 +181,7 @@ impl Found {
     }
 
     fn header(&mut self, name: &str, value: &str) {
-        if is_open_header(name) {
+        if is_non_sensitive_header(name) {
             return;
         }
         self.text(value);

@@ -7,10 +7,10 @@
 
 use super::MASK;
 use super::gather::tells;
-use hyperverge_protocol::limits::DETAIL_TEXT_BYTES;
-use hyperverge_protocol::outcome::AnswerHeader;
+use hyperverge_protocol::limits::MAX_DETAIL_TEXT_BYTES;
+use hyperverge_protocol::outcome::ResponseHeader;
 use hyperverge_protocol::redaction::fields::names;
-use hyperverge_protocol::redaction::{ELLIPSIS, PIECE, SHORTEST_TOKEN, is_credential};
+use hyperverge_protocol::redaction::{ELLIPSIS, MIN_FRAGMENT_BYTES, MIN_TOKEN_BYTES, is_credential};
 
 /// Header name suffixes that contain a sensitive keyword, but are kept because they explain
 /// failures.
@@ -19,16 +19,16 @@ const OPEN_NAMES: [&str; 3] = ["-authenticate", "error-code", "status-code"];
 const CREDENTIALS: [&str; 6] = ["eyj", "digest ", "negotiate ", "ntlm ", "bearer ", "basic "];
 
 /// Drops cookies and replaces potentially secret values with `***`. Header names must be lowercase.
-pub fn shown_headers(headers: &[(String, String)]) -> Vec<AnswerHeader> {
+pub fn shown_headers(headers: &[(String, String)]) -> Vec<ResponseHeader> {
     let tokens: Vec<&str> = headers.iter().filter_map(|(name, value)| token(name, value)).collect();
     let mut shown = headers.iter().filter(|(name, _)| !is_cookie(name)).map(|(name, value)| {
         let kept = beginning(value);
         let is_secret = has_secret_name(name)
             || has_credentials(name, &kept)
             || tokens.iter().any(|token| searched(value, kept.len()).contains(token));
-        AnswerHeader { name: name.clone(), value: if is_secret { MASK.to_owned() } else { kept } }
+        ResponseHeader { name: name.clone(), value: if is_secret { MASK.to_owned() } else { kept } }
     });
-    AnswerHeader::bounded(&mut shown)
+    ResponseHeader::bounded(&mut shown)
 }
 
 /// Returns the cookies and tokens in response headers, which the body or an error message might
@@ -51,7 +51,7 @@ fn has_secret_name(name: &str) -> bool {
 
 /// Returns a prefix of the header's secret, for detecting it in other headers.
 fn token<'a>(name: &str, value: &'a str) -> Option<&'a str> {
-    secret(name, value).map(|secret| &secret[..secret.floor_char_boundary(PIECE)])
+    secret(name, value).map(|secret| &secret[..secret.floor_char_boundary(MIN_FRAGMENT_BYTES)])
 }
 
 fn secret<'a>(name: &str, value: &'a str) -> Option<&'a str> {
@@ -59,18 +59,18 @@ fn secret<'a>(name: &str, value: &'a str) -> Option<&'a str> {
         true => value.split(';').next()?.split_once('=')?.1.trim_matches([' ', '"']),
         false => has_secret_name(name).then_some(value)?,
     };
-    (secret.len() >= SHORTEST_TOKEN).then_some(secret)
+    (secret.len() >= MIN_TOKEN_BYTES).then_some(secret)
 }
 
 /// Returns enough of `value` to match any secret prefix that starts within its first `kept_len`
 /// bytes.
 fn searched(value: &str, kept: usize) -> &str {
-    &value[..value.floor_char_boundary(kept + PIECE)]
+    &value[..value.floor_char_boundary(kept + MIN_FRAGMENT_BYTES)]
 }
 
 /// Truncates a value at a URL query or fragment, or at the length limit.
 fn beginning(value: &str) -> String {
-    let longest = value.floor_char_boundary(DETAIL_TEXT_BYTES - ELLIPSIS.len());
+    let longest = value.floor_char_boundary(MAX_DETAIL_TEXT_BYTES - ELLIPSIS.len());
     let end = value[..longest].find(['?', '#']).unwrap_or(longest);
     let mark = if end < value.len() { ELLIPSIS } else { "" };
     [&value[..end], mark].concat()

@@ -13,10 +13,10 @@ mod headers;
 mod json;
 mod preview;
 
-use hyperverge_protocol::limits::DETAIL_TEXT_BYTES;
+use hyperverge_protocol::limits::MAX_DETAIL_TEXT_BYTES;
 use hyperverge_protocol::monitor::MonitorSpec;
 use hyperverge_protocol::outcome::{Details, Observation, Outcome};
-use hyperverge_protocol::redaction::{ELLIPSIS, LONGEST, MASK, Redactor, SHORTEST};
+use hyperverge_protocol::redaction::{ELLIPSIS, MAX_SECRET_BYTES, MASK, Redactor, MIN_SECRET_BYTES};
 use memchr::memmem;
 use std::sync::OnceLock;
 
@@ -48,8 +48,8 @@ impl Secrets {
     }
 
     fn of(mut found: Vec<Vec<u8>>, most: usize) -> Self {
-        found.iter_mut().for_each(|secret| secret.truncate(LONGEST));
-        found.retain(|secret| secret.len() >= SHORTEST);
+        found.iter_mut().for_each(|secret| secret.truncate(MAX_SECRET_BYTES));
+        found.retain(|secret| secret.len() >= MIN_SECRET_BYTES);
         found.sort_unstable();
         found.dedup();
         let bytes: usize = found.iter().map(Vec::len).sum();
@@ -88,10 +88,10 @@ impl Secrets {
         let http = seen.details.iter_mut().flat_map(|details| &mut details.http);
         for header in http.flat_map(|http| &mut http.headers) {
             self.redact_text(&mut header.name, &[]);
-            self.redact_excerpt(&mut header.value, DETAIL_TEXT_BYTES);
+            self.redact_excerpt(&mut header.value, MAX_DETAIL_TEXT_BYTES);
         }
         for text in seen.details.as_deref_mut().into_iter().flat_map(texts) {
-            self.redact_text(text, cut(text, DETAIL_TEXT_BYTES).as_slice());
+            self.redact_text(text, cut(text, MAX_DETAIL_TEXT_BYTES).as_slice());
         }
     }
 
@@ -120,7 +120,7 @@ impl Secrets {
         if self.too_many && !text.is_empty() {
             return ALL_REDACTED.into();
         }
-        self.redactor().bytes(text, cuts)
+        self.redactor().redact_bytes(text, cuts)
     }
 
     fn redactor(&self) -> &Redactor {
@@ -144,13 +144,13 @@ fn cut(text: &str, limit: usize) -> Option<usize> {
 #[cfg(test)]
 mod tests {
     use super::*;
-    use hyperverge_protocol::limits::SAMPLE_BYTES;
+    use hyperverge_protocol::limits::MAX_SAMPLE_BYTES;
     use hyperverge_protocol::outcome::Reason;
 
     #[test]
     fn received_secret_is_redacted_around_a_configured_one() {
         let secrets = Secrets::of(vec![b"probe".to_vec()], SECRETS);
-        let mut seen = Observation::bare(Outcome::Fail, Some(Reason::Body), "a1probe2b, k4Jq81Lm");
+        let mut seen = Observation::new(Outcome::Fail, Some(Reason::Body), "a1probe2b, k4Jq81Lm");
         secrets.hide(&mut seen, &["a1probe2b".to_owned(), "Bearer k4Jq81Lm".to_owned()]);
         assert_eq!(seen.message, "***, ***");
     }
@@ -158,7 +158,7 @@ mod tests {
     #[test]
     fn an_ellipsis_is_a_cut_in_our_own_messages_only() {
         let secrets = Secrets::of(vec![b"hunter2".to_vec(), "a\u{2026}b\u{2026}c".into()], SECRETS);
-        let mut seen = Observation::bare(
+        let mut seen = Observation::new(
             Outcome::Fail,
             Some(Reason::Body),
             "is \"hunt\u{2026}\" or hunt or a\u{2026}b\u{2026}",
@@ -172,10 +172,10 @@ mod tests {
     #[test]
     fn forms_are_made_at_the_first_failure_and_kept() {
         let secrets = Secrets::of(vec![b"hunter2".to_vec()], SECRETS);
-        secrets.hide(&mut Observation::bare(Outcome::Ok, None, ""), &[]);
+        secrets.hide(&mut Observation::new(Outcome::Ok, None, ""), &[]);
         assert!(secrets.redactor.get().is_none());
         let hide = || {
-            secrets.hide(&mut Observation::bare(Outcome::Fail, Some(Reason::Body), "hunter2"), &[]);
+            secrets.hide(&mut Observation::new(Outcome::Fail, Some(Reason::Body), "hunter2"), &[]);
             secrets.redactor.get().map(std::ptr::from_ref)
         };
         assert!(hide().is_some());
@@ -187,7 +187,7 @@ mod tests {
         let told = |count: usize| {
             let secrets =
                 Secrets::of((0..count).map(|n| format!("key-{n:04}").into()).collect(), SECRETS);
-            let mut seen = Observation::bare(Outcome::Fail, Some(Reason::Body), "has key-0007");
+            let mut seen = Observation::new(Outcome::Fail, Some(Reason::Body), "has key-0007");
             seen.sample = b"key-0007 and text".to_vec();
             secrets.hide(&mut seen, &[]);
             (seen.message, String::from_utf8(seen.sample).expect("text"))
@@ -200,9 +200,9 @@ mod tests {
     #[test]
     fn a_sample_that_was_cut_in_a_secret_keeps_no_part_of_it() {
         let secrets = Secrets::of(vec![b"hunter2-hunter2".to_vec()], SECRETS);
-        let mut seen = Observation::bare(Outcome::Fail, Some(Reason::Status), "answered 500");
+        let mut seen = Observation::new(Outcome::Fail, Some(Reason::Status), "answered 500");
         // Test both a full-length sample and a body that was truncated earlier.
-        for length in [SAMPLE_BYTES, 20] {
+        for length in [MAX_SAMPLE_BYTES, 20] {
             seen.sample = [vec![b'.'; length - 8], b"hunter2-".to_vec()].concat();
             secrets.hide(&mut seen, &[]);
             assert!(seen.sample.ends_with(b".***"));

@@ -6,9 +6,9 @@
 
 use super::gather::{Found, gather, received};
 use super::{MASK, Secrets, json, shown_headers};
-use hyperverge_protocol::limits::{DETAIL_TEXT_BYTES, PREVIEW_BYTES};
+use hyperverge_protocol::limits::{MAX_DETAIL_TEXT_BYTES, MAX_PREVIEW_BYTES};
 use hyperverge_protocol::monitor::MonitorSpec;
-use hyperverge_protocol::outcome::AnswerHeader;
+use hyperverge_protocol::outcome::ResponseHeader;
 use hyperverge_protocol::wire::{Preview, PreviewAnswer};
 use serde_json::Value;
 
@@ -25,15 +25,15 @@ pub fn previewed(
     is_cut: bool,
 ) -> PreviewAnswer {
     // Decode a few extra bytes, so that a character spanning the limit isn't corrupted.
-    let whole = String::from_utf8_lossy(&body[..body.len().min(PREVIEW_BYTES + size_of::<char>())]);
-    let truncated = is_cut || whole.len() > PREVIEW_BYTES;
-    let text = whole[..whole.floor_char_boundary(PREVIEW_BYTES)]
+    let whole = String::from_utf8_lossy(&body[..body.len().min(MAX_PREVIEW_BYTES + size_of::<char>())]);
+    let truncated = is_cut || whole.len() > MAX_PREVIEW_BYTES;
+    let text = whole[..whole.floor_char_boundary(MAX_PREVIEW_BYTES)]
         .trim_start_matches('\u{feff}')
         .trim_end_matches(char::REPLACEMENT_CHARACTER);
     PreviewAnswer {
         step: step.to_owned(),
         status: status.into(),
-        headers: AnswerHeader::to_wire(&shown_headers(headers)),
+        headers: ResponseHeader::to_wire(&shown_headers(headers)),
         body: json::closed(text).filter(|_| truncated).unwrap_or_else(|| text.to_owned()),
         truncated,
     }
@@ -57,7 +57,7 @@ pub fn hide_in_preview(preview: &mut Preview, spec: &MonitorSpec, given: &[Strin
     for answer in &mut preview.answers {
         for header in &mut answer.headers {
             in_names.redact_text(&mut header.name, &[]);
-            all.redact_excerpt(&mut header.value, DETAIL_TEXT_BYTES);
+            all.redact_excerpt(&mut header.value, MAX_DETAIL_TEXT_BYTES);
         }
         match redacted_json(&answer.body, &all, &in_names) {
             Some(body) => answer.body = body,

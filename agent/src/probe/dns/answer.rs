@@ -9,7 +9,7 @@ use crate::probe::limits;
 use hickory_resolver::proto::rr::rdata::SVCB;
 use hickory_resolver::proto::rr::{DNSClass, Name, RData, Record};
 use hyperverge_protocol::dns::{DomainName, RecordData, parameter_name, rcode_name};
-use hyperverge_protocol::limits::SAMPLE_BYTES;
+use hyperverge_protocol::limits::MAX_SAMPLE_BYTES;
 use hyperverge_protocol::outcome::DnsFacts;
 use std::net::IpAddr;
 
@@ -202,11 +202,11 @@ fn sample(message: &Sections) -> Vec<u8> {
             let (ttl, kind) = (ttl(record), record.record_type());
             text += &format!("{section}: {owner} {ttl} IN {kind} {data}\n");
         }
-        if text.len() > SAMPLE_BYTES {
+        if text.len() > MAX_SAMPLE_BYTES {
             break;
         }
     }
-    text.truncate(text.floor_char_boundary(SAMPLE_BYTES));
+    text.truncate(text.floor_char_boundary(MAX_SAMPLE_BYTES));
     text.into_bytes()
 }
 

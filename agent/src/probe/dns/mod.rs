@@ -97,7 +97,7 @@ impl Probe for DnsProbe {
         let end = started + self.timeout.0;
         let timer = pin!(tokio::time::sleep_until(tokio::time::Instant::from_std(end)));
         let mut deadline = Deadline::new(end, self.timeout, timer);
-        let mut seen = Observation::bare(Outcome::Ok, None, "");
+        let mut seen = Observation::new(Outcome::Ok, None, "");
 
         let asked = Box::pin(self.ask(&self.question, context, &mut deadline, &mut seen)).await;
         let asked = match (asked, &self.plain) {
@@ -216,7 +216,7 @@ impl DnsProbe {
         let ask = |server| async move {
             let timer = pin!(tokio::time::sleep_until(tokio::time::Instant::from_std(end)));
             let mut deadline = Deadline::new(end, self.timeout, timer);
-            let mut seen = Observation::bare(Outcome::Ok, None, "");
+            let mut seen = Observation::new(Outcome::Ok, None, "");
             let asked = self.ask_one(question, server, &mut deadline, &mut seen).await;
             asked.map(|reply| (reply, seen)).map_err(Lost::Next)
         };

@@ -29,7 +29,7 @@ const DOUBTFUL: [&str; 2] = ["SERVFAIL", "REFUSED"];
 /// Checks that `question` may be sent to the system's name servers. A reverse lookup requires the
 /// egress policy to allow its address.
 pub(super) fn may_ask(question: &Question, egress: &EgressPolicy) -> Result<(), Failure> {
-    let judged = question.address().map_or(Ok(()), |address| egress.judge(address));
+    let judged = question.address().map_or(Ok(()), |address| egress.check_address(address));
     // The address comes from the monitor, so it is safe to include in the message.
     judged.map_err(|rule| Failure::policy(Reason::PolicyAddress, &rule))
 }
@@ -67,7 +67,7 @@ impl DnsProbe {
             return Err(own_servers::useless());
         }
 
-        context.0.egress.judge_all(&reply.addresses).map_err(|rule| {
+        context.0.egress.check_addresses(&reply.addresses).map_err(|rule| {
             // Also withhold the response size and the server's address.
             (seen.body_bytes, seen.address) = (0, None);
             refused_name(&self.target, &rule)
@@ -111,7 +111,7 @@ async fn answers_at_all(servers: &[SocketAddr], end: Instant, timeout: Span) -> 
         Box::pin(async move {
             let timer = pin!(tokio::time::sleep_until(tokio::time::Instant::from_std(end)));
             let mut deadline = Deadline::new(end, timeout, timer);
-            let mut unseen = Observation::bare(Outcome::Ok, None, "");
+            let mut unseen = Observation::new(Outcome::Ok, None, "");
             match udp::ask(question, *server, &mut deadline, &mut unseen).await {
                 // A truncated response (`None`) also shows that the server is working.
                 Ok(reply) if reply.as_ref().is_none_or(|it| it.facts.rcode == NOERROR) => Ok(()),

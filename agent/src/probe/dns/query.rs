@@ -24,7 +24,7 @@ pub(super) struct Question {
 #[derive(Debug, thiserror::Error)]
 pub(super) enum QuestionError {
     #[error("target {0}")]
-    Name(#[from] hyperverge_protocol::dns::NameRule),
+    Name(#[from] hyperverge_protocol::dns::DomainNameError),
     #[error("target must be a name that fits into a message")]
     Encoding(#[from] hickory_resolver::proto::ProtoError),
 }

@@ -104,7 +104,7 @@ impl Server {
         let port = port.unwrap_or(options.transport.port());
 
         let destination = egress
-            .judge_url_host(&url)
+            .check_url_host(&url)
             .map_err(|rule| Failure::policy(Reason::PolicyAddress, &rule))?;
         let host = url.host().ok_or_else(|| unusable(&"must name a host"))?;
         let server_name = server_name(&host).ok_or_else(|| unusable(&"must be a host name"))?;

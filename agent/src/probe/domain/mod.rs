@@ -127,7 +127,7 @@ impl DomainProbe {
 
         let ends_within = |limit: u32| end.as_ref().filter(|(days, _)| *days < i64::from(limit));
         if let Some((_, message)) = ends_within(options.expect_days) {
-            return Err(Failure::target(Reason::Of(&domain::ENDS), message.as_str()));
+            return Err(Failure::target(Reason::Of(&domain::EXPIRING), message.as_str()));
         }
         if let Some(status) = registration.suspension() {
             let message = format!("the registry has suspended {name}: its status is {status}");
@@ -144,7 +144,7 @@ impl DomainProbe {
         self.judge.judge(seen, &Answer::default(), now_ms)?;
         match ends_within(options.warn_days) {
             Some((_, message)) => {
-                Err(Failure::degraded(Reason::Of(&domain::ENDS), message.as_str()))
+                Err(Failure::degraded(Reason::Of(&domain::EXPIRING), message.as_str()))
             }
             None => Ok(()),
         }

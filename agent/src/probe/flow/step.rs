@@ -9,7 +9,7 @@ use hyperverge_protocol::egress::parse_url;
 use hyperverge_protocol::failure::Context;
 use hyperverge_protocol::monitor::{HttpOptions, MonitorSpec};
 use hyperverge_protocol::outcome::{Observation, Outcome, Reason};
-use hyperverge_protocol::placeholders::{filled, is_built_in, names};
+use hyperverge_protocol::placeholders::{expand_template, is_built_in, names};
 use hyperverge_protocol::probes::flow::FlowStep;
 use url::Origin;
 
@@ -31,7 +31,7 @@ impl Step {
         step: &FlowStep,
     ) -> Result<Self, Failure> {
         let (url, unknown) = (step.address(&flow.target), |_: &str| "x".to_owned());
-        let mut call = request_to(flow, &filled(&url, unknown));
+        let mut call = request_to(flow, &expand_template(&url, unknown));
         call.http.body_limit = flow.http.body_limit;
         let has_header = step.headers.keys().any(|name| name.eq_ignore_ascii_case("authorization"));
         let (method, headers, body) = (step.method, step.headers.clone(), step.body.clone());
@@ -106,7 +106,7 @@ impl Step {
     ) -> (Observation, Result<(), Failure>) {
         match self.lost_path(session).map_or_else(|| self.link(session), Err) {
             Ok(link) => session.link = link,
-            Err(failure) => return (Observation::bare(Outcome::Ok, None, ""), Err(failure)),
+            Err(failure) => return (Observation::new(Outcome::Ok, None, ""), Err(failure)),
         }
 
         let (mut tries, mut pending) = (0, None);
@@ -114,7 +114,7 @@ impl Step {
         // ready yet.
         let is_early = |it: &Failure| self.spec.until.is_some() && it.reason == Reason::Status;
         loop {
-            let mut seen = Observation::bare(Outcome::Ok, None, "");
+            let mut seen = Observation::new(Outcome::Ok, None, "");
             let asked = self
                 .call
                 .ask_with(context, check, self.text.as_ref(), session, deadline, &mut seen)

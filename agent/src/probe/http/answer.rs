@@ -9,7 +9,7 @@ use crate::probe::failure::Failure;
 use crate::probe::{ProbeContext, limits};
 use ::http::response::Parts;
 use hyperverge_agent_core::judge::Answer;
-use hyperverge_protocol::limits::{RESPONSE_BODY_BYTES, SAMPLE_BYTES};
+use hyperverge_protocol::limits::{DEFAULT_BODY_LIMIT, MAX_SAMPLE_BYTES};
 use hyperverge_protocol::outcome::Observation;
 
 impl HttpProbe {
@@ -31,11 +31,11 @@ impl HttpProbe {
             && !(step.is_some() && head.status.is_success())
         {
             seen.sample = exchange.sample(&head.headers, &mut share, deadline).await;
-            session.show(step, head, &seen.sample, seen.sample.len() >= SAMPLE_BYTES);
+            session.show(step, head, &seen.sample, seen.sample.len() >= MAX_SAMPLE_BYTES);
             return Err(judgement.into());
         }
 
-        exchange.allow(self.body_limit.saturating_sub(RESPONSE_BODY_BYTES) as u64);
+        exchange.allow(self.body_limit.saturating_sub(DEFAULT_BODY_LIMIT) as u64);
         let reader = self.judge.body_reader();
         let is_kept = session.last.is_some() || session.preview.is_some();
         let reader = if is_kept { reader.keeping_all() } else { reader };
@@ -70,7 +70,7 @@ impl HttpProbe {
         }
 
         let judged = read.and_then(|()| {
-            if body.len() > RESPONSE_BODY_BYTES {
+            if body.len() > DEFAULT_BODY_LIMIT {
                 share.cover(body.len() * limits::PARSED_BYTES)?;
             }
             let answer = Answer { values: Some(&session.values), ..reader.answer(&headers) };

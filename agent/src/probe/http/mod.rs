@@ -86,7 +86,7 @@ impl Aim {
 
 impl Probe for HttpProbe {
     fn prepare(context: &ProbeContext, spec: &MonitorSpec) -> Result<Self, Failure> {
-        let sent = spec.http.as_sent();
+        let sent = spec.http.expand_graphql();
         // Exclude credentials from placeholder substitution, because a password may contain `{{`.
         let options = || HttpOptions { auth: None, ..HttpOptions::clone(&sent) };
         let text = || Box::new(RequestText { url: spec.target.clone(), options: options() });

@@ -1,7 +1,7 @@
 //! Substitutes the placeholders in a request, escaping each value for the context it appears in.
 
 use hyperverge_protocol::monitor::{Auth, HttpOptions};
-use hyperverge_protocol::placeholders::{BodyForm, filled, in_url, names};
+use hyperverge_protocol::placeholders::{BodyFormat, expand_template, url_encode, names};
 
 /// Maximum total size of the values substituted into one request. This is enough to include a full
 /// response body several times.
@@ -20,7 +20,7 @@ impl RequestText {
     pub(in crate::probe) fn fits(&self, value: impl Fn(&str) -> String) -> bool {
         let own = &self.options;
         let texts = own.headers.values().chain(&own.body).chain([&self.url]).map(String::as_str);
-        let texts = texts.chain(own.auth.iter().flat_map(Auth::texts));
+        let texts = texts.chain(own.auth.iter().flat_map(Auth::templates));
         let take = |room: usize, name| room.checked_sub(value(name).len());
         texts.flat_map(names).try_fold(FILLED_BYTES, take).is_some()
     }
@@ -29,15 +29,15 @@ impl RequestText {
     pub(in crate::probe) fn filled(&self, value: impl Fn(&str) -> String) -> Self {
         // Strip control characters, because a newline in a value would inject another header.
         let line = |name: &str| value(name).chars().filter(|c| !c.is_control()).collect::<String>();
-        let (own, form) = (&self.options, BodyForm::of(&self.options));
-        let headers = own.headers.iter().map(|(name, text)| (name.clone(), filled(text, line)));
+        let (own, form) = (&self.options, BodyFormat::detect(&self.options));
+        let headers = own.headers.iter().map(|(name, text)| (name.clone(), expand_template(text, line)));
         let options = HttpOptions {
             headers: headers.collect(),
-            body: own.body.as_ref().map(|body| filled(body, |name| form.escape(&value(name)))),
-            auth: own.auth.as_ref().map(|auth| auth.filled(line)),
+            body: own.body.as_ref().map(|body| expand_template(body, |name| form.escape(&value(name)))),
+            auth: own.auth.as_ref().map(|auth| auth.expand_placeholders(line)),
             ..own.clone()
         };
-        Self { url: filled(&self.url, |name| in_url(&value(name))), options }
+        Self { url: expand_template(&self.url, |name| url_encode(&value(name))), options }
     }
 
     /// Sets `Content-Type: application/json` if the body looks like JSON and no content type is
@@ -45,7 +45,7 @@ impl RequestText {
     pub(in crate::probe) fn declare_json(&mut self) {
         let is_declared =
             self.options.headers.keys().any(|it| it.eq_ignore_ascii_case("content-type"));
-        if !is_declared && BodyForm::of(&self.options) == BodyForm::Json {
+        if !is_declared && BodyFormat::detect(&self.options) == BodyFormat::Json {
             self.options.headers.insert("content-type".to_owned(), "application/json".to_owned());
         }
     }

@@ -81,7 +81,7 @@ impl Proxy {
     fn of(context: &ProbeContext, proxy: egress::Proxy, route: Route) -> Result<Self, Failure> {
         let destination = route
             .policy(context)
-            .judge_url_host(&proxy.url)
+            .check_url_host(&proxy.url)
             .map_err(|rule| Failure::policy(Reason::PolicyAddress, &rule))?;
         let host = proxy.url.host().ok_or_else(|| refuse("must name a host"))?;
         let shown = format!("{host}:{}", proxy.port);
@@ -197,7 +197,7 @@ impl Proxy {
         };
         // Use a separate observation, so that the proxy's certificate isn't reported as the
         // target's.
-        let mut aside = Observation::bare(Outcome::Ok, None, "");
+        let mut aside = Observation::new(Outcome::Ok, None, "");
         let secured = secure(&client.begin(name), &self.shown, wire, deadline, &mut aside).await;
         add(&mut seen.phases.tls, aside.phases.tls);
         Ok(Stream::Tls(Box::new(secured?.stream)))

@@ -6,7 +6,7 @@ use crate::probe::failure::Failure;
 use ::http::header::{CONNECTION, HOST};
 use ::http::uri::{Authority, PathAndQuery, Scheme};
 use ::http::{HeaderValue, Request, Uri};
-use hyperverge_protocol::egress::{AddressRule, Destination, EgressPolicy, parse_url};
+use hyperverge_protocol::egress::{EgressViolation, Destination, EgressPolicy, parse_url};
 use hyperverge_protocol::outcome::Reason;
 use rustls_pki_types::ServerName;
 use url::Url;
@@ -30,7 +30,7 @@ pub(super) struct Target {
 /// The reason a URL can't be used as a target.
 #[derive(Debug, PartialEq, Eq)]
 pub(super) enum TargetError {
-    Refused(AddressRule),
+    Refused(EgressViolation),
     Unusable(&'static str),
 }
 
@@ -58,7 +58,7 @@ impl Target {
     /// The host is checked against the egress policy as far as possible without a DNS lookup.
     pub(super) fn new(url: Url, egress: &EgressPolicy) -> Result<Self, TargetError> {
         use TargetError::Unusable;
-        let destination = egress.judge_url_host(&url).map_err(TargetError::Refused)?;
+        let destination = egress.check_url_host(&url).map_err(TargetError::Refused)?;
         let host = url.host().ok_or(Unusable("must name a host"))?;
         let port = url.port_or_known_default().ok_or(Unusable("must have a port"))?;
         let server_name = match url.scheme() {

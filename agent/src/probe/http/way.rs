@@ -57,7 +57,7 @@ impl Way {
             HttpVersion::Http2 => alpn::HTTP_2,
             HttpVersion::Http3 => alpn::HTTP_3,
         };
-        let tls = |options: &TlsOptions| context.0.tls.client(options, spec.verifies(), protocols);
+        let tls = |options: &TlsOptions| context.0.tls.client(options, spec.verifies_certificates(), protocols);
         let route = Route::new(&spec.network);
         let foreign = tls::elsewhere(&spec.tls);
 
@@ -88,7 +88,7 @@ impl Way {
         let Some(proxy) = &self.host_proxy else { return Ok(self.proxy.as_deref()) };
         let fixed = self.routes.choose(own_host).fixed_addresses();
         let host = target.url.host_str().unwrap_or_default();
-        if no_proxy::lists(&context.0.rules.no_proxy, host, fixed) {
+        if no_proxy::matches_host(&context.0.rules.no_proxy, host, fixed) {
             return Ok(None);
         }
 

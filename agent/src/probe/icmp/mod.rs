@@ -28,7 +28,7 @@ use super::{CheckId, Ended, Probe, ProbeContext};
 use crate::clock;
 use hyperverge_agent_core::judge::{Answer, Judge};
 use hyperverge_protocol::duration::Span;
-use hyperverge_protocol::egress::{AddressRule, Destination, parse_endpoint};
+use hyperverge_protocol::egress::{EgressViolation, Destination, parse_endpoint};
 use hyperverge_protocol::monitor::{IcmpOptions, MonitorSpec};
 use hyperverge_protocol::outcome::{Observation, Reason};
 use packet::Version;
@@ -59,9 +59,9 @@ impl Probe for IcmpProbe {
         let refuse = |rule: String| Failure::unsupported(Reason::UnsupportedSpec, rule);
         let endpoint =
             parse_endpoint(&spec.target).map_err(|rule| refuse(format!("target {rule}")))?;
-        let policy = |rule: AddressRule| Failure::policy(Reason::PolicyAddress, &rule);
+        let policy = |rule: EgressViolation| Failure::policy(Reason::PolicyAddress, &rule);
         Ok(Self {
-            destination: context.0.egress.judge_url_host(&endpoint.url).map_err(policy)?,
+            destination: context.0.egress.check_url_host(&endpoint.url).map_err(policy)?,
             route: Route::new(&spec.network),
             options: spec.icmp.clone(),
             judge: Judge::new(spec).map_err(|problem| refuse(problem.to_string()))?,

@@ -177,7 +177,7 @@ mod tests {
             chain_expires_s: chain,
             ..TlsFacts::default()
         };
-        let mut seen = Observation::bare(Outcome::Ok, None, "");
+        let mut seen = Observation::new(Outcome::Ok, None, "");
         for (facts, leaf, chain) in [
             (expiring(500, 400), 500, 400),
             (expiring(450, 450), 450, 400),

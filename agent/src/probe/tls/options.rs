@@ -6,7 +6,7 @@ use crate::control_time::ControlTime;
 use crate::probe::endpoint;
 use hyperverge_protocol::egress::parse_endpoint;
 use hyperverge_protocol::monitor::{TlsOptions, TlsVersion};
-use hyperverge_trust::{CERTIFICATES, certificates};
+use hyperverge_trust::{MAX_CERTIFICATES, parse_certificates};
 use rustls::client::{ClientConfig, Resumption};
 use rustls::crypto::CryptoProvider;
 use rustls::sign::{CertifiedKey, SingleCertAndKey};
@@ -20,7 +20,7 @@ use std::sync::Arc;
 /// may be a private key.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, thiserror::Error)]
 pub enum TlsOptionsError {
-    #[error("tls.ca must hold 1 to {} certificates in PEM form", CERTIFICATES)]
+    #[error("tls.ca must hold 1 to {} certificates in PEM form", MAX_CERTIFICATES)]
     Ca,
     #[error("tls.certificate must be certificates in PEM form, the client's first")]
     Certificate,
@@ -79,7 +79,7 @@ pub(super) fn config(
     let mut config = match (&options.certificate, &options.key) {
         (None, None) => builder.with_no_client_auth(),
         (Some(certificate), Some(key)) => {
-            let chain = certificates(certificate.as_bytes()).ok_or(TlsOptionsError::Certificate)?;
+            let chain = parse_certificates(certificate.as_bytes()).ok_or(TlsOptionsError::Certificate)?;
             let key =
                 PrivateKeyDer::from_pem_slice(key.as_bytes()).map_err(|_| TlsOptionsError::Key)?;
             let key =

@@ -35,13 +35,13 @@ pub(super) struct Trust {
 impl Trust {
     /// Creates a store with the agent's default roots.
     pub(super) fn of_agent(provider: &CryptoProvider, roots: &Roots) -> Self {
-        let authorities = roots.added().iter().filter_map(certificate::subject_der).collect();
+        let authorities = roots.custom_roots().iter().filter_map(certificate::subject_der).collect();
         Self { authorities, ..Self::of(provider, Some(roots.store().clone()), Vec::new()) }
     }
 
     /// Creates a store that trusts only the certificates in `pem`.
     pub(super) fn private(provider: &CryptoProvider, pem: &[u8]) -> Result<Self, TlsOptionsError> {
-        let named = hyperverge_trust::certificates(pem).ok_or(TlsOptionsError::Ca)?;
+        let named = hyperverge_trust::parse_certificates(pem).ok_or(TlsOptionsError::Ca)?;
         let mut roots = RootCertStore::empty();
         for root in &named {
             roots.add(root.clone()).map_err(|_| TlsOptionsError::Ca)?;

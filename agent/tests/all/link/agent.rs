@@ -40,8 +40,8 @@ impl Prober for FakeProber {
         match name.as_str() {
             "hung" => std::future::pending().await,
             "crash" => panic!("a probe that crashes"),
-            "down" => Observation::bare(Outcome::Fail, Some(Reason::ConnectRefused), ""),
-            _ => Observation::bare(Outcome::Ok, None, ""),
+            "down" => Observation::new(Outcome::Fail, Some(Reason::ConnectRefused), ""),
+            _ => Observation::new(Outcome::Ok, None, ""),
         }
     }
 }

@@ -23,7 +23,7 @@ impl Prober for Told {
     }
 
     async fn run(&self, (): &(), _: CheckId<'_>) -> Observation {
-        Observation::bare(Outcome::Ok, None, "")
+        Observation::new(Outcome::Ok, None, "")
     }
 }
 

@@ -44,8 +44,8 @@ async fn a_registration_that_ends_is_told_in_time() {
     assert_eq!(shown["domain"]["expires"], far);
     assert!(shown["domain"]["days_left"].as_i64() > Some(300_000), "{shown}");
 
-    let ends = Some(Reason::Of(&domain::ENDS));
-    failed(&ask("google.com", "2020-09-14T04:00:00Z", (7, 30)).await, Reason::Of(&domain::ENDS));
+    let ends = Some(Reason::Of(&domain::EXPIRING));
+    failed(&ask("google.com", "2020-09-14T04:00:00Z", (7, 30)).await, Reason::Of(&domain::EXPIRING));
     // This expiry date is within the ten-year warning threshold.
     ended(
         &ask("google.com", "2028-09-13T23:00:00-05:00", (0, 3_650)).await,

@@ -68,13 +68,13 @@ async fn a_clock_that_is_off_fails_or_warns() {
     for (ahead, side) in [(60, "ahead of"), (-60, "behind")] {
         let server = Datagrams::udp(move |question: &[u8]| vec![answer(question, ahead)]).await;
         let seen = ask(&server, json!({ "ntp": { "expect": { "offset": "30s" } } })).await;
-        failed(&seen, Reason::Of(&ntp::TOO_FAR_OFF));
+        failed(&seen, Reason::Of(&ntp::OFFSET_TOO_LARGE));
         assert!(seen.message.contains(side), "{}", seen.message);
         let offset_us = shown(&seen)["offset_us"].as_i64().expect("a number");
         assert!((offset_us - ahead * 1_000_000).abs() < 5_000_000, "{offset_us}");
 
         let seen = ask(&server, json!({ "ntp": { "warn": { "offset": "30s" } } })).await;
-        ended(&seen, Outcome::Degraded, Some(Reason::Of(&ntp::TOO_FAR_OFF)));
+        ended(&seen, Outcome::Degraded, Some(Reason::Of(&ntp::OFFSET_TOO_LARGE)));
         ended(&ask(&server, json!({})).await, Outcome::Ok, None);
     }
 }

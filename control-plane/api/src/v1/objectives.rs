@@ -15,7 +15,7 @@ use hyperverge_control_store::definitions::Spec;
 use hyperverge_control_store::objectives::{self, StoredObjective};
 use hyperverge_control_store::references;
 use hyperverge_control_store::{StoreError, Table, channels};
-use hyperverge_protocol::json::joined;
+use hyperverge_protocol::json::merge_problems;
 use hyperverge_protocol::problem::FieldProblem;
 use utoipa_axum::router::OpenApiRouter;
 
@@ -69,7 +69,7 @@ impl View for Objective {
                 "names a channel that does not exist",
             ));
         }
-        Ok(joined(row.spec.check(), unknown))
+        Ok(merge_problems(row.spec.check(), unknown))
     }
 
     async fn follow(

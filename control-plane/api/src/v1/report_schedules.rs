@@ -17,7 +17,7 @@ use hyperverge_control_core::time::Timestamp;
 use hyperverge_control_store::definitions::Spec;
 use hyperverge_control_store::report_mails::{self, StoredSchedule};
 use hyperverge_control_store::{StoreError, Table, audit};
-use hyperverge_protocol::json::joined;
+use hyperverge_protocol::json::merge_problems;
 use hyperverge_protocol::problem::FieldProblem;
 use utoipa_axum::{router::OpenApiRouter, routes};
 
@@ -85,7 +85,7 @@ impl View for ReportSchedule {
     async fn check(at: &mut Context<'_>, row: &Self::Row) -> Result<Vec<FieldProblem>, StoreError> {
         let unknown =
             definitions::check_monitors::<ScheduleSpec>(at, row.id, &row.spec.monitors).await?;
-        Ok(joined(row.spec.check(), unknown))
+        Ok(merge_problems(row.spec.check(), unknown))
     }
 
     /// Reschedules the next report, but only if its period has changed, so that unrelated edits

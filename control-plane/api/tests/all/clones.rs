@@ -1,6 +1,6 @@
 //! Tests for monitor cloning and monitor titles.
 
-use hyperverge_protocol::monitor::for_agents;
+use hyperverge_protocol::monitor::to_agent_json;
 use hyperverge_test_fixtures::app::App;
 use serde_json::json;
 
@@ -30,7 +30,7 @@ async fn title_is_one_searchable_line_that_agents_do_not_get() {
         app.post("/monitors", &token, titled(title)).await.expect(422).names("title");
     }
     let made = app.post("/monitors", &token, titled(" Shop (EU) ")).await.expect(201);
-    assert!(!for_agents(made.text.clone()).contains("title"));
+    assert!(!to_agent_json(made.text.clone()).contains("title"));
     for path in ["/monitors?text=SHOP", "/api/v1/board"] {
         assert_eq!(
             app.get(path, &token).await.expect(200).json()["items"][0]["title"],

@@ -22,7 +22,7 @@ impl Key {
     }
 
     pub(super) fn public(key: VerifyingKey) -> Self {
-        Self { fingerprint: Fingerprint::of(&key).to_string(), seed: None, public: Some(key) }
+        Self { fingerprint: Fingerprint::from_key(&key).to_string(), seed: None, public: Some(key) }
     }
 
     pub(super) fn signing(&self) -> Option<SigningKey> {

@@ -35,7 +35,7 @@ impl EgressSettings {
 
     /// Returns `true` if `no_proxy` matches the host, a parent domain or any of its IP addresses.
     pub fn is_direct(&self, host: &str, addresses: &[IpAddr]) -> bool {
-        no_proxy::lists(&self.no_proxy, host, addresses)
+        no_proxy::matches_host(&self.no_proxy, host, addresses)
     }
 
     pub(super) fn check(&self, checker: &mut Checker<'_>) {

@@ -3,7 +3,7 @@
 use super::error::{FILE_BYTES, LoadError, SECRET_KEYS};
 use super::{ReadSecret, ServerSettings, SettingProblem, Settings, check, managed, postgres_urls};
 use crate::one_host::OneHost;
-use hyperverge_protocol::settings::{ENV_PREFIX, Override, SettingsError, lay};
+use hyperverge_protocol::settings::{ENV_PREFIX, Override, SettingsError, merge_layers};
 use std::collections::BTreeMap;
 use std::path::{Path, PathBuf};
 
@@ -95,7 +95,7 @@ impl Source {
         overrides.extend_from_slice(&self.flags);
 
         let place = self.file.as_ref().map_or_else(String::new, |path| path.display().to_string());
-        let layered = lay::<Settings>(&place, text.as_deref(), &overrides);
+        let layered = merge_layers::<Settings>(&place, text.as_deref(), &overrides);
         problems.extend(layered.problems.into_iter().map(LoadError::from));
         let is_syntax =
             |error: &LoadError| matches!(error, LoadError::Value(SettingsError::Syntax { .. }));
@@ -124,7 +124,7 @@ impl Source {
                     unread.push(SettingProblem { place: sources.of(key).to_owned(), key, rule })
                 }
             }
-            settings = lay(&place, text.as_deref(), &overrides).settings;
+            settings = merge_layers(&place, text.as_deref(), &overrides).settings;
         }
 
         trim(&mut settings);

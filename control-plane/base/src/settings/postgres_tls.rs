@@ -56,7 +56,7 @@ fn parameter(url: &str, names: &[&str], variable: &str) -> Option<String> {
 /// Returns the system trust store as PEM. sqlx adds the public root CAs itself.
 fn host_authorities() -> Vec<u8> {
     let roots = Roots::default().with_host_store();
-    let texts = roots.added().iter().map(|der| BASE64_STANDARD.encode(der));
+    let texts = roots.custom_roots().iter().map(|der| BASE64_STANDARD.encode(der));
     let block = |text: String| {
         ["-----BEGIN CERTIFICATE-----\n", &text, "\n-----END CERTIFICATE-----\n"].concat()
     };

@@ -62,7 +62,7 @@ pub struct Monitor {
     pub regions: BTreeSet<String>,
     /// The capability that an agent needs for this kind of check.
     pub capability: String,
-    /// Additional capabilities required by newer features in the spec (see `MonitorSpec::needs`).
+    /// Additional capabilities required by newer features in the spec (see `MonitorSpec::required_capabilities`).
     #[serde(default)]
     pub needs: BTreeSet<String>,
     /// Whether the first check of a new revision runs immediately.
@@ -86,7 +86,7 @@ impl Monitor {
                 _ => spec.regions.iter().cloned().collect(),
             },
             capability: spec.kind.capability().to_owned(),
-            needs: spec.needs().into_iter().map(ToOwned::to_owned).collect(),
+            needs: spec.required_capabilities().into_iter().map(ToOwned::to_owned).collect(),
             at_once: false,
             quorum: spec.policy.quorum,
         }

@@ -5,14 +5,14 @@
 //! Existing parts keep their indices.
 
 use crate::ids::MonitorId;
-use hyperverge_protocol::limits::{SET_PART_BYTES, SET_PARTS};
+use hyperverge_protocol::limits::{MAX_SET_PART_BYTES, MAX_SET_PARTS};
 use std::ops::Range;
 
 /// Maximum part size for sets with few parts. Kept small because every change encodes and stores a
 /// whole part.
 const SMALL_PART_BYTES: usize = 64 * 1024;
 /// Once a set has this many parts, each part may grow to the protocol's size limit.
-const SMALL_PARTS: usize = SET_PARTS / 2;
+const SMALL_PARTS: usize = MAX_SET_PARTS / 2;
 
 /// The range of monitor IDs covered by each part of an assignment set.
 #[derive(Debug, Clone, Default, PartialEq, Eq)]
@@ -55,13 +55,13 @@ impl Layout {
 
     /// Returns the size above which a part is split.
     pub fn part_bytes(&self) -> usize {
-        if self.firsts.len() < SMALL_PARTS { SMALL_PART_BYTES } else { SET_PART_BYTES }
+        if self.firsts.len() < SMALL_PARTS { SMALL_PART_BYTES } else { MAX_SET_PART_BYTES }
     }
 }
 
 /// Returns the maximum part size for a new layout of a set of `total` bytes.
 pub fn new_part_bytes(total: usize) -> usize {
-    (total / SMALL_PARTS).clamp(SMALL_PART_BYTES, SET_PART_BYTES)
+    (total / SMALL_PARTS).clamp(SMALL_PART_BYTES, MAX_SET_PART_BYTES)
 }
 
 /// Splits items with the given `sizes` into index ranges whose total size is at most `limit`.
@@ -123,8 +123,8 @@ mod tests {
         fn a_set_that_fits_the_link_has_a_layout(items in 0usize..=1_000) {
             let sizes = vec![100 * 1024; items];
             let limit = new_part_bytes(sizes.iter().sum());
-            prop_assert!(limit <= SET_PART_BYTES);
-            prop_assert!(cut(&sizes, limit).len() <= SET_PARTS);
+            prop_assert!(limit <= MAX_SET_PART_BYTES);
+            prop_assert!(cut(&sizes, limit).len() <= MAX_SET_PARTS);
         }
     }
 }

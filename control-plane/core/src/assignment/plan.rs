@@ -6,10 +6,10 @@ use super::{Agent, Assign, Current, End, Ended, Input, Monitor, Plan, Reason, Re
 use crate::ids::{MonitorId, RegionId};
 use crate::time::{TimeDelta, Timestamp};
 use hyperverge_protocol::FIRST_CHECK_CAPABILITY;
-use hyperverge_protocol::limits::SET_LEAD;
+use hyperverge_protocol::limits::ASSIGNMENT_LEAD_TIME;
 use std::collections::{BTreeMap, BTreeSet};
 
-const LEAD_MS: TimeDelta = TimeDelta::from_millis(SET_LEAD.as_millis() as i64);
+const LEAD_MS: TimeDelta = TimeDelta::from_millis(ASSIGNMENT_LEAD_TIME.as_millis() as i64);
 /// Assignments are left unchanged if the clock moves backwards by less than this.
 const SET_BACK_MS: TimeDelta = TimeDelta::from_secs(3);
 

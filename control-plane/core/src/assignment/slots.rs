@@ -10,10 +10,10 @@
 
 use crate::ids::MonitorId;
 use crate::time::{TimeDelta, Timestamp};
-use hyperverge_protocol::limits::SET_LEAD;
+use hyperverge_protocol::limits::ASSIGNMENT_LEAD_TIME;
 use sha2::{Digest, Sha256};
 
-const LEAD_MS: TimeDelta = TimeDelta::from_millis(SET_LEAD.as_millis() as i64);
+const LEAD_MS: TimeDelta = TimeDelta::from_millis(ASSIGNMENT_LEAD_TIME.as_millis() as i64);
 /// Minimum window over which the first checks of a batch of monitors are spread.
 const APART_MS: TimeDelta = TimeDelta::from_secs(2);
 /// How much each monitor in a large batch widens the jitter window.

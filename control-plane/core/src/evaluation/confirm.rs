@@ -16,7 +16,7 @@ use crate::failure_rate::RateRule;
 use crate::ids::{ConfirmationId, MonitorId, RegionId};
 use crate::time::{TimeDelta, Timestamp};
 use hyperverge_protocol::BURST_CAPABILITY;
-use hyperverge_protocol::limits::BURST_LIFE;
+use hyperverge_protocol::limits::MAX_CONFIRMATION_TTL;
 use std::collections::BTreeMap;
 
 /// An organisation's recent confirmations, and the agents available to run more.
@@ -50,7 +50,7 @@ pub struct NewConfirmation {
     /// the failure.
     pub region_id: RegionId,
     pub agent_id: String,
-    /// The host that the monitor checks (`MonitorSpec::asked_host`).
+    /// The host that the monitor checks (`MonitorSpec::connection_host`).
     pub host: String,
     /// Each region stops after this many failed checks.
     pub failures: u32,
@@ -118,7 +118,7 @@ impl ConfirmationBudget {
     /// Returns `true` if the rate limits allow a confirmation for `changes`. Only requires the
     /// `recent` field to be loaded.
     pub fn has_room(&self, monitor: &WatchedMonitor, changes: &MonitorChanges) -> bool {
-        let host = monitor.spec.asked_host();
+        let host = monitor.spec.connection_host();
         changes.streaks.iter().any(|it| self.recent(&it.agent_id, &host).reached_limit().is_none())
             || (changes.is_recheck_due && self.rechecks(monitor) == Rechecks::Possible)
     }
@@ -126,7 +126,7 @@ impl ConfirmationBudget {
     /// Returns whether the rate limits allow rechecking `monitor`. Only requires the `recent` field
     /// to be loaded.
     pub fn rechecks(&self, monitor: &WatchedMonitor) -> Rechecks {
-        match self.recent(RECHECK_ORIGIN, &monitor.spec.asked_host()).allows_recheck() {
+        match self.recent(RECHECK_ORIGIN, &monitor.spec.connection_host()).allows_recheck() {
             true => Rechecks::Possible,
             false => Rechecks::Refused,
         }
@@ -154,7 +154,7 @@ impl ConfirmationBudget {
                 .is_some_and(|held| held.distrusted),
             last: self.last(monitor),
             streak_began: streak.began_at,
-            recent: self.recent(&streak.agent_id, &spec.asked_host()),
+            recent: self.recent(&streak.agent_id, &spec.connection_host()),
         };
 
         let failures = match ask(&input, now) {
@@ -172,7 +172,7 @@ impl ConfirmationBudget {
         new_id: &mut dyn FnMut() -> ConfirmationId,
         now: Timestamp,
     ) -> Option<Round> {
-        let recent = self.recent(RECHECK_ORIGIN, &monitor.spec.asked_host());
+        let recent = self.recent(RECHECK_ORIGIN, &monitor.spec.connection_host());
         let is_allowed = may_recheck(self.last(monitor), recent, now);
         is_allowed.then(|| self.round(monitor, (None, 1), new_id, now))?
     }
@@ -189,14 +189,14 @@ impl ConfirmationBudget {
         let regions = self.regions(monitor);
         let (first, _) = regions.first()?;
         let (region_id, agent_id) = origin.unwrap_or_else(|| (*first, RECHECK_ORIGIN.to_owned()));
-        let life = TimeDelta::from_std(BURST_LIFE);
+        let life = TimeDelta::from_std(MAX_CONFIRMATION_TTL);
         let confirmation = NewConfirmation {
             id: new_id(),
             monitor_id: monitor.monitor_id,
             revision: monitor.revision,
             region_id,
             agent_id,
-            host: monitor.spec.asked_host(),
+            host: monitor.spec.connection_host(),
             failures,
             asked_at: now,
             expires_at: now.saturating_add(lasts_ms(failures, timeout_ms(monitor)).min(life)),

@@ -8,7 +8,7 @@
 use super::{Fault, Standing};
 use crate::correlation::RegionState;
 use crate::time::{TimeDelta, Timestamp};
-use hyperverge_protocol::probes::heartbeat::{FAILED, LATE, LONG, MISSED};
+use hyperverge_protocol::probes::heartbeat::{FAILED, LATE, RAN_TOO_LONG, MISSED};
 use serde::{Deserialize, Serialize};
 
 /// Maximum number of recoveries in quick succession that apply immediately.
@@ -87,7 +87,7 @@ impl From<Fault> for LastFault {
 impl LastFault {
     pub(super) fn fault(self) -> Option<Fault> {
         let Self { since, reason, message, summary } = self;
-        let reason = [&FAILED, &LATE, &LONG, &MISSED].into_iter().find(|it| it.word == reason)?;
+        let reason = [&FAILED, &LATE, &RAN_TOO_LONG, &MISSED].into_iter().find(|it| it.word == reason)?;
         let state =
             if reason.word == LATE.word { RegionState::Degraded } else { RegionState::Down };
         Some(Fault { state, since, reason, message, summary })

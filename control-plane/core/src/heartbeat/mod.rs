@@ -21,7 +21,7 @@ use description::{Description, encode_failed_run};
 use hyperverge_protocol::failure::Observed;
 use hyperverge_protocol::monitor::MonitorSpec;
 use hyperverge_protocol::probes::ReasonInfo;
-use hyperverge_protocol::probes::heartbeat::{FAILED, LATE, LONG, MISSED};
+use hyperverge_protocol::probes::heartbeat::{FAILED, LATE, RAN_TOO_LONG, MISSED};
 use hyperverge_protocol::redaction::Redactor;
 use schedule::millis;
 use std::ops::Range;
@@ -38,7 +38,7 @@ pub const JOB: &str = "the job";
 /// Redacts the ping URL's key from a job's log. Scripts that trace their commands print the key,
 /// and logs are visible to viewers.
 pub fn redact_log(log: &str, key: &str) -> String {
-    Redactor::new([key], MARKER).text(log, &[])
+    Redactor::new([key], MARKER).redact(log, &[])
 }
 
 /// Returns the end of a job's log, truncated to fit in a notification. The end usually shows why
@@ -231,7 +231,7 @@ fn by_reports(spec: &MonitorSpec, reported: &Reported, now: Timestamp) -> Standi
         let (began, most) = (utc(began), options.max_run);
         let message =
             Description::new(format!("running since {began}"), &format!("to end within {most}"));
-        return faulty(RegionState::Down, long_at, &LONG, message);
+        return faulty(RegionState::Down, long_at, &RAN_TOO_LONG, message);
     }
     if let Some(Fault { state, since, reason, message, summary }) = reported.failed() {
         return faulty(state, since, reason, Description { message, summary });

@@ -79,7 +79,7 @@ impl History {
     fn same_target(&self, now: Timestamp) -> std::ops::RangeInclusive<i64> {
         let past = || self.revisions.iter().rev().filter(|revision| revision.created_at <= now);
         let Some(newest) = past().next() else { return 0..=0 };
-        let other = past().find(|one: &&Revision| !one.spec.has_target_of(&newest.spec));
+        let other = past().find(|one: &&Revision| !one.spec.has_same_target(&newest.spec));
         other.map_or(0, |revision| revision.number + 1)..=newest.number
     }
 }

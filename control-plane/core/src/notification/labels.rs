@@ -4,7 +4,7 @@
 //! selector must be present with exactly the given value. [`ANY`] matches any value.
 
 use super::limits::MATCH_LABELS;
-use hyperverge_protocol::limits::NAME_BYTES;
+use hyperverge_protocol::limits::MAX_NAME_BYTES;
 use hyperverge_protocol::problem::FieldProblem;
 use std::collections::BTreeMap;
 
@@ -47,7 +47,7 @@ pub fn check(wanted: &Labels, field: &str) -> Vec<FieldProblem> {
     }
 
     let fits =
-        |text: &str| (1..=NAME_BYTES).contains(&text.len()) && !text.chars().any(char::is_control);
+        |text: &str| (1..=MAX_NAME_BYTES).contains(&text.len()) && !text.chars().any(char::is_control);
     wanted
         .iter()
         .filter(|(name, value)| !fits(name) || !fits(value))

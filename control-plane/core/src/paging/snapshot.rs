@@ -383,7 +383,7 @@ fn traits(monitor: &MonitorFacts, incident: &Incident) -> Traits {
     }
     Traits {
         token_server: None,
-        host: Some(monitor.spec.asked_host().to_lowercase()),
+        host: Some(monitor.spec.connection_host().to_lowercase()),
         addresses: monitor.addresses.clone(),
         networks: monitor.addresses.iter().filter_map(|address| network_of(address)).collect(),
         certificate: monitor.certificate.clone().filter(|_| is_about_certificate(incident)),

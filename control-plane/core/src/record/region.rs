@@ -145,9 +145,9 @@ pub(super) fn judged_by(
 
     let spec = &later.spec;
     let mut named = history.regions.iter().filter(|place| spec.regions.contains(&place.name));
-    let has_region = spec.every_region() || named.any(|place| place.id == region_id);
+    let has_region = spec.runs_in_all_regions() || named.any(|place| place.id == region_id);
     let is_running = !later.deleted && spec.enabled;
-    (is_running && has_region && spec.has_target_of(&checked.spec)).then_some(later)
+    (is_running && has_region && spec.has_same_target(&checked.spec)).then_some(later)
 }
 
 /// Reason given to a failure that is ignored because its agent was distrusted.

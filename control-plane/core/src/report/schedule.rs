@@ -7,7 +7,7 @@ use crate::selection::Selection;
 use crate::status_page::TITLE_CHARS;
 use crate::time::{TimeDelta, Timestamp};
 use hyperverge_protocol::json::trimmed;
-use hyperverge_protocol::limits::NAME_BYTES;
+use hyperverge_protocol::limits::MAX_NAME_BYTES;
 use hyperverge_protocol::names::{NAME_RULE, is_slug, slugs};
 use hyperverge_protocol::problem::FieldProblem;
 use serde::{Deserialize, Deserializer, Serialize, de};
@@ -83,7 +83,7 @@ impl ScheduleSpec {
         problems.extend((!is_slug(&self.name)).then(|| FieldProblem::new("name", NAME_RULE)));
         problems.extend(self.title.iter().filter_map(|it| line_problem("title", it, TITLE_CHARS)));
         problems
-            .extend(self.group_by.iter().filter_map(|it| line_problem("group_by", it, NAME_BYTES)));
+            .extend(self.group_by.iter().filter_map(|it| line_problem("group_by", it, MAX_NAME_BYTES)));
         problems
     }
 }

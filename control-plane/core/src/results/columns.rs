@@ -2,7 +2,7 @@
 
 use super::{NewResult, RejectedRow};
 use crate::time::{Micros, TimestampMicros};
-use hyperverge_protocol::limits::{DETAILS_BYTES, MESSAGE_BYTES, SAMPLE_BYTES, SHORT_TEXT_BYTES};
+use hyperverge_protocol::limits::{MAX_DETAILS_BYTES, MAX_MESSAGE_BYTES, MAX_SAMPLE_BYTES, MAX_SHORT_TEXT_BYTES};
 use hyperverge_protocol::outcome::Outcome;
 use hyperverge_protocol::wire::{self, ResultRow};
 use prost::Message;
@@ -26,8 +26,8 @@ pub fn seen(row: &ResultRow) -> Result<(Outcome, NewResult), RejectedRow> {
         ended_us: TimestampMicros::from_micros(row.ended_us),
         outcome: i64::from(row.outcome),
         reason,
-        message: text(&row.message, MESSAGE_BYTES, "message")?,
-        address: text(&row.address, SHORT_TEXT_BYTES, "address")?,
+        message: text(&row.message, MAX_MESSAGE_BYTES, "message")?,
+        address: text(&row.address, MAX_SHORT_TEXT_BYTES, "address")?,
         status: (row.status > 0).then_some(i64::from(row.status)),
         certificate_expires_s: (row.certificate_expires_s != 0)
             .then_some(row.certificate_expires_s),
@@ -72,14 +72,14 @@ fn text(text: &str, limit: usize, field: &'static str) -> Result<Option<String>,
 }
 
 fn sample(row: &ResultRow) -> Result<Option<Vec<u8>>, RejectedRow> {
-    unless(row.sample.len() <= SAMPLE_BYTES, "sample", "must not be longer than its limit")?;
+    unless(row.sample.len() <= MAX_SAMPLE_BYTES, "sample", "must not be longer than its limit")?;
     Ok((!row.sample.is_empty()).then(|| row.sample.to_vec()))
 }
 
 /// Encodes the details for storage as they were sent. They are only decoded when read.
 fn details(row: &ResultRow) -> Result<Option<Vec<u8>>, RejectedRow> {
     let Some(details) = &row.details else { return Ok(None) };
-    let fits = details.encoded_len() <= DETAILS_BYTES;
+    let fits = details.encoded_len() <= MAX_DETAILS_BYTES;
     unless(fits, "details", "must not be longer than its limit")?;
     Ok(Some(details.encode_to_vec()))
 }

@@ -3,7 +3,7 @@
 use super::redact;
 use hyperverge_protocol::egress::{parse_endpoint, parse_url};
 use hyperverge_protocol::monitor::{Auth, Kind, MonitorSpec, TlsOptions};
-use hyperverge_protocol::placeholders::filled;
+use hyperverge_protocol::placeholders::expand_template;
 use hyperverge_protocol::probes::flow::FlowStep;
 
 /// Returns the first field in `new` that changes the destination or transport security of the
@@ -45,7 +45,7 @@ fn has_new_token_url(new: &Option<Auth>, stored: &Option<Auth>) -> bool {
 /// receive values that earlier steps obtained with a secret.
 fn has_new_receiver(new: &MonitorSpec, stored: &MonitorSpec) -> bool {
     let host = |step: &FlowStep| {
-        origin(Kind::Http, &filled(&step.address(&stored.target), |_| "x".to_owned()))
+        origin(Kind::Http, &expand_template(&step.address(&stored.target), |_| "x".to_owned()))
     };
     let known: Vec<_> = stored.flow.steps.iter().map(host).collect();
     new.flow.steps.iter().any(|step| {

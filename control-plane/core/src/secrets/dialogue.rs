@@ -1,7 +1,7 @@
 //! Redacts TCP dialogues, treating everything sent after a login starts as secret.
 
 use super::placeholders::only_names_secrets;
-use super::span::{Place, Span, redacted};
+use super::span::{PathHash, Span, redact_spans};
 use super::{MARKER, json, text};
 use hyperverge_protocol::monitor::Step;
 
@@ -70,7 +70,7 @@ fn hide(step: &Step, is_login: &mut bool) -> Step {
         Step::Send(text) => {
             let mut spans = secrets(text, is_login);
             spans.retain(|span| !only_names_secrets(&text[span.range.clone()]));
-            Step::Send(redacted(text, &spans))
+            Step::Send(redact_spans(text, &spans))
         }
         Step::SendHex(digits) if is_secret(digits, is_login) => Step::SendHex(MARKER.to_owned()),
         Step::Expect(text) | Step::ExpectRegex(text) => {
@@ -99,7 +99,7 @@ fn secrets(text: &str, is_login: &mut bool) -> Vec<Span> {
     let mut found = json::spans(text).unwrap_or_else(|| text::spans(text, 0, false));
     if let Some(begin) = begin.filter(|begin| *begin < end) {
         found.retain(|span| span.range.end <= begin);
-        found.push(Span::new(begin..end, Place::ROOT));
+        found.push(Span::new(begin..end, PathHash::ROOT));
     }
     found
 }

@@ -17,7 +17,7 @@ mod places;
 pub mod source;
 
 pub use hyperverge_protocol::legacy::redact_cut_message;
-use hyperverge_protocol::limits::REQUEST_BODY_BYTES;
+use hyperverge_protocol::limits::MAX_REQUEST_BODY_BYTES;
 use hyperverge_protocol::monitor::MonitorSpec;
 use hyperverge_protocol::probes::flow::FlowStep;
 use hyperverge_protocol::problem::FieldProblem;
@@ -26,7 +26,7 @@ use hyperverge_protocol::redaction::fields::{json, names, pairs, span, text};
 pub(crate) use names::percent_decoded;
 pub use places::Form;
 use serde_json::Value;
-use span::{Place, Span, redacted, replaced};
+use span::{PathHash, Span, redact_spans, replace_spans};
 use std::collections::BTreeMap;
 use std::ops::Range;
 
@@ -45,7 +45,7 @@ pub fn redact_steps(steps: &mut [FlowStep]) {
 
 /// Redacts the secrets in a target URL, so that it can be shown in messages.
 pub fn redact_target(target: &str) -> String {
-    redacted(target, &Form::Url.spans(target))
+    redact_spans(target, &Form::Url.spans(target))
 }
 
 /// Replaces the redaction markers in `new` with the secrets from `stored`.
@@ -117,7 +117,7 @@ fn filled(mut new: MonitorSpec, stored: &MonitorSpec) -> MonitorSpec {
 /// In structured text, each secret is matched by its location. Unstructured text must be otherwise
 /// unchanged.
 pub(crate) fn with_secrets(form: Form, text: &str, known: &str) -> String {
-    if !text.contains(MARKER) || text.len() > REQUEST_BODY_BYTES {
+    if !text.contains(MARKER) || text.len() > MAX_REQUEST_BODY_BYTES {
         return text.to_owned();
     }
 
@@ -125,8 +125,8 @@ pub(crate) fn with_secrets(form: Form, text: &str, known: &str) -> String {
     // Accept exports from version 0.2.0, which redacted headers containing placeholders as free
     // text.
     let is_older_form =
-        || known.contains("{{") && text == redacted(known, &Form::Text.spans(known));
-    if text == redacted(known, &stored) || is_older_form() {
+        || known.contains("{{") && text == redact_spans(known, &Form::Text.spans(known));
+    if text == redact_spans(known, &stored) || is_older_form() {
         return known.to_owned();
     }
     if !form.is_structured(text) || !form.is_structured(known) {
@@ -135,7 +135,7 @@ pub(crate) fn with_secrets(form: Form, text: &str, known: &str) -> String {
 
     let given = form.spans(text);
     let (now, before) = (by_place(&given), by_place(&stored));
-    replaced(text, &given, |span| {
+    replace_spans(text, &given, |span| {
         let own = &text[span.range.clone()];
         let is_marker = own.trim_matches(['\\', '"', '\'', '`']) == MARKER;
         match (now.get(&span.place), before.get(&span.place)) {
@@ -147,7 +147,7 @@ pub(crate) fn with_secrets(form: Form, text: &str, known: &str) -> String {
 
 /// Maps each location to its secret's byte range, or to `None` if several secrets share that
 /// location.
-fn by_place(spans: &[Span]) -> BTreeMap<Place, Option<Range<usize>>> {
+fn by_place(spans: &[Span]) -> BTreeMap<PathHash, Option<Range<usize>>> {
     let mut found = BTreeMap::new();
     for span in spans {
         let range = Some(span.range.clone());

@@ -4,7 +4,7 @@
 //! placeholder could be a key, so the whole value is then treated as secret.
 
 use super::{named, names};
-use hyperverge_protocol::placeholders::pieces;
+use hyperverge_protocol::placeholders::split_template;
 
 /// Authentication schemes that may precede the credentials in a header.
 const SCHEMES: [&str; 14] = [
@@ -44,7 +44,7 @@ pub(super) fn only_passes_on(header: &str, value: &str) -> bool {
         "" => text.len() <= SEPARATORS_IN_A_ROW,
         word => placeholder.is_some() && word.strip_suffix('=').is_some_and(is_name),
     };
-    pieces(rest).any(|(_, placeholder)| placeholder.is_some()) && pieces(rest).all(is_open)
+    split_template(rest).any(|(_, placeholder)| placeholder.is_some()) && split_template(rest).all(is_open)
 }
 
 /// Returns `true` if `text` references named secrets and contains no literal secret.

@@ -3,7 +3,7 @@
 //! When adding a section that contains secrets, add its fields to [`visit_sensitive_fields`].
 
 use super::placeholders::{only_names_secrets, only_passes_on};
-use super::span::{Place, Span, redacted};
+use super::span::{PathHash, Span, redact_spans};
 use super::{MARKER, json, named, names, pairs};
 use hyperverge_protocol::monitor::{Auth, MonitorSpec};
 use hyperverge_protocol::probes::flow::FlowStep;
@@ -153,7 +153,7 @@ fn is_open(header: &str, value: &str) -> bool {
 impl Form {
     /// Replaces each secret in `text` with the redaction marker.
     pub(crate) fn redact(self, text: &str) -> String {
-        redacted(text, &self.spans(text))
+        redact_spans(text, &self.spans(text))
     }
 
     /// Returns the secrets in `text` exactly as written, including any quotes.
@@ -171,7 +171,7 @@ impl Form {
     fn candidates(self, text: &str) -> Vec<Span> {
         match self {
             Self::Secret if text.is_empty() => Vec::new(),
-            Self::Secret => vec![Span::new(0..text.len(), Place::ROOT)],
+            Self::Secret => vec![Span::new(0..text.len(), PathHash::ROOT)],
             Self::Url => url(text, |_| false),
             Self::Hook => url(text, |part| part == MARKER || is_key(part)),
             Self::AfterHost => after_host(text).into_iter().collect(),
@@ -195,24 +195,24 @@ fn url(text: &str, is_key: impl Fn(&str) -> bool) -> Vec<Span> {
 
     // Include the preceding path in a key's location, because that path determines who owns the
     // key.
-    let mut place = Place::ROOT.within("path");
+    let mut place = PathHash::ROOT.child("path");
     for part in text[at..path].split_inclusive(['/', ';']) {
         let name = part.trim_end_matches(['/', ';']);
         if let Some((name, value)) = name.split_once('=').filter(|(name, _)| names::is_secret(name))
         {
             let start = at + name.len() + 1;
-            found.push(Span::new(start..start + value.len(), place.within(name)));
+            found.push(Span::new(start..start + value.len(), place.child(name)));
         } else if is_key(name) {
             found.push(Span::new(at..at + name.len(), place));
         } else {
-            place = place.within(name);
+            place = place.child(name);
         }
         at += part.len();
     }
     found.retain(|span| !span.range.is_empty());
 
     if path < text.len() {
-        found.extend(pairs::spans(&text[path + 1..], path + 1, Place::ROOT.within("query")));
+        found.extend(pairs::spans(&text[path + 1..], path + 1, PathHash::ROOT.child("query")));
     }
     found
 }
@@ -220,7 +220,7 @@ fn url(text: &str, is_key: impl Fn(&str) -> bool) -> Vec<Span> {
 fn after_host(url: &str) -> Option<Span> {
     let host = url.find("://")? + 3;
     let start = host + url[host..].find(['/', '?', '#'])? + 1;
-    (start < url.len()).then(|| Span::new(start..url.len(), Place::ROOT))
+    (start < url.len()).then(|| Span::new(start..url.len(), PathHash::ROOT))
 }
 
 fn is_key(part: &str) -> bool {
@@ -233,13 +233,13 @@ fn password(proxy: &str) -> Option<Span> {
     let start = proxy.find("://")? + 3;
     let end = proxy.rfind('@')?;
     let colon = start + proxy.get(start..end)?.find(':')?;
-    (colon + 1 < end).then(|| Span::new(colon + 1..end, Place::ROOT))
+    (colon + 1 < end).then(|| Span::new(colon + 1..end, PathHash::ROOT))
 }
 
 #[cfg(test)]
 mod tests {
     use super::*;
-    use crate::secrets::span::redacted;
+    use crate::secrets::span::redact_spans;
 
     #[test]
     fn only_the_secret_part_is_hidden() {
@@ -267,7 +267,7 @@ mod tests {
             (Form::Text, "payload=%7B%22password%22%3A%22a%22%7D&x=1", "payload=#&x=1"),
             (Form::Text, "text/html", "text/html"),
         ] {
-            let shown = redacted(text, &form.spans(text)).replace("__redacted__", "#");
+            let shown = redact_spans(text, &form.spans(text)).replace("__redacted__", "#");
             assert_eq!(shown, expected);
         }
         // Values nested tens of thousands of levels deep must be handled too.

@@ -7,7 +7,7 @@ mod plan;
 
 pub use plan::{CONNECT_FAILURES, KnownTrace, is_by_tcp, is_connect_failure, is_needed, serves};
 
-use hyperverge_protocol::limits::{MESSAGE_BYTES, TRACE_HOPS};
+use hyperverge_protocol::limits::{MAX_MESSAGE_BYTES, MAX_TRACE_HOPS};
 use hyperverge_protocol::wire::{self, TraceAnswer, TraceEnd};
 use serde::{Deserialize, Serialize};
 use std::net::IpAddr;
@@ -64,7 +64,7 @@ impl Path {
             TraceEnd::Unspecified => return Self::not_traced("the agent's answer cannot be read"),
             TraceEnd::NotTraced => {
                 let message = &answer.message;
-                return Self::not_traced(&message[..message.floor_char_boundary(MESSAGE_BYTES)]);
+                return Self::not_traced(&message[..message.floor_char_boundary(MAX_MESSAGE_BYTES)]);
             }
         };
 
@@ -72,7 +72,7 @@ impl Path {
             address: hop.address.parse().ok(),
             round_trip_us: hop.round_trip_us,
         };
-        let hops = answer.hops.iter().take(TRACE_HOPS.into()).map(hop).collect();
+        let hops = answer.hops.iter().take(MAX_TRACE_HOPS.into()).map(hop).collect();
         Self { hops, end, message: String::new() }
     }
 

@@ -69,7 +69,7 @@ mod tests {
     fn old_agents_get_no_monitor_that_follows_redirects() {
         let needs = |spec: Value| {
             let spec = serde_json::from_value::<MonitorSpec>(moved(spec).unwrap()).unwrap();
-            spec.needs().contains("http:redirects-within")
+            spec.required_capabilities().contains("http:redirects-within")
         };
         let flow = json!({ "steps": [{ "name": "a", "path": "/a" }] });
         assert!(needs(json!({ "kind": "flow", "target": "https://a.test", "flow": flow })));

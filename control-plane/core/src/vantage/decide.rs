@@ -75,7 +75,7 @@ pub struct FleetMonitor {
 
 impl FleetMonitor {
     pub fn new(revision: i64, spec: MonitorSpec) -> Self {
-        Self { revision, host: spec.asked_host().to_lowercase(), spec: Arc::new(spec) }
+        Self { revision, host: spec.connection_host().to_lowercase(), spec: Arc::new(spec) }
     }
 }
 

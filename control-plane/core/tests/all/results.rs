@@ -8,7 +8,7 @@ use hyperverge_control_core::ids::{BootId, ConfirmationId, MonitorId};
 use hyperverge_control_core::results::{
     AcceptedRow, AssignedSlots, ConfirmationOrder, RejectedRow, RowValidator,
 };
-use hyperverge_protocol::limits::{DETAILS_BYTES, MESSAGE_BYTES, SAMPLE_BYTES};
+use hyperverge_protocol::limits::{MAX_DETAILS_BYTES, MAX_MESSAGE_BYTES, MAX_SAMPLE_BYTES};
 use hyperverge_protocol::wire::{self, MissedReason, MissedSlots, ResultRow};
 use uuid::Uuid;
 
@@ -110,11 +110,11 @@ fn each_broken_rule_is_named() {
         ("outcome", |row| row.outcome = 77),
         ("reason", |row| row.reason = "status".into()),
         ("reason", |row| row.outcome = wire::Outcome::Fail.into()),
-        ("message", |row| row.message = "x".repeat(MESSAGE_BYTES + 1)),
+        ("message", |row| row.message = "x".repeat(MAX_MESSAGE_BYTES + 1)),
         ("address", |row| row.address = "a\0b".into()),
-        ("sample", |row| row.sample = Bytes::from(vec![0; SAMPLE_BYTES + 1])),
+        ("sample", |row| row.sample = Bytes::from(vec![0; MAX_SAMPLE_BYTES + 1])),
         ("details", |row| {
-            let http_version = "x".repeat(DETAILS_BYTES);
+            let http_version = "x".repeat(MAX_DETAILS_BYTES);
             row.details = Some(wire::Details { http_version, ..wire::Details::default() });
         }),
     ];

@@ -4,7 +4,7 @@ use super::sealed::Sealed;
 use hyperverge_control_core::secrets::redact_cut_message;
 use hyperverge_control_store::{StoreError, Tx, agents};
 use hyperverge_protocol::REDACTION_CAPABILITY;
-use hyperverge_protocol::limits::MESSAGE_BYTES;
+use hyperverge_protocol::limits::MAX_MESSAGE_BYTES;
 use hyperverge_protocol::redaction::redact_row;
 use hyperverge_protocol::wire::ResultRow;
 use std::borrow::Cow;
@@ -27,7 +27,7 @@ pub(super) async fn redacted<'a>(
     let mut rows = rows.clone();
     for row in &mut rows {
         if cuts_first && let Some(message) = redact_cut_message(&row.message) {
-            row.message = message[..message.floor_char_boundary(MESSAGE_BYTES)].to_owned();
+            row.message = message[..message.floor_char_boundary(MAX_MESSAGE_BYTES)].to_owned();
         }
         redact_row(row);
     }

@@ -3,13 +3,13 @@
 use super::{IngestRefusal, Source};
 use hyperverge_control_core::results::Boot;
 use hyperverge_protocol::envelope::{self, Purpose};
-use hyperverge_protocol::limits::{BATCH_BYTES, BATCH_ROWS};
+use hyperverge_protocol::limits::{MAX_BATCH_BYTES, MAX_BATCH_ROWS};
 use hyperverge_protocol::wire::{Envelope, Lane, RefusalCode, ResultBatch};
 use prost::Message;
 use sha2::{Digest, Sha256};
 
 /// Maximum payload size: the agent's batch size limit plus room for encoding overhead.
-const PAYLOAD_BYTES: usize = BATCH_BYTES + 64 * 1024;
+const PAYLOAD_BYTES: usize = MAX_BATCH_BYTES + 64 * 1024;
 /// Maximum number of missed slot ranges in a batch.
 const MISSED_RANGES: usize = 10_000;
 
@@ -49,8 +49,8 @@ impl Sealed {
         if !(1..=i64::MAX.unsigned_abs()).contains(&number) {
             return Err(named("number must be 1 or more"));
         }
-        if batch.rows.len() > BATCH_ROWS || batch.missed.len() > MISSED_RANGES {
-            let rule = format!("rows must be at most {BATCH_ROWS}, missed at most {MISSED_RANGES}");
+        if batch.rows.len() > MAX_BATCH_ROWS || batch.missed.len() > MISSED_RANGES {
+            let rule = format!("rows must be at most {MAX_BATCH_ROWS}, missed at most {MISSED_RANGES}");
             return Err(IngestRefusal::new(RefusalCode::TooLarge, rule).of(lane, number));
         }
 

@@ -19,7 +19,7 @@ pub(super) async fn identify(
     store: &Store,
     key: &VerifyingKey,
 ) -> Result<Result<Agent, Refusal>, StoreError> {
-    let key_id = Fingerprint::of(key).to_string();
+    let key_id = Fingerprint::from_key(key).to_string();
     let Some(agent) = agents::find_by_key(&mut store.read().await?, &key_id).await? else {
         let message = "this key is not enrolled; enrol it with a token";
         return Ok(Err(refusal::fatal(RefusalCode::NotEnrolled, message)));
@@ -43,7 +43,7 @@ pub(super) fn judge(agent: &Agent, key: &VerifyingKey) -> Option<Refusal> {
     if agent.state != AgentState::Enrolled {
         return Some(refusal::barred(agent.state, agent.state_reason.as_deref()));
     }
-    let is_next = agent.next_key_id == Some(Fingerprint::of(key).to_string());
+    let is_next = agent.next_key_id == Some(Fingerprint::from_key(key).to_string());
     let message = "this agent has changed its key, so this one is invalid";
     (agent.public_key != key.as_bytes() && !is_next)
         .then(|| refusal::fatal(RefusalCode::NotEnrolled, message))
@@ -82,7 +82,7 @@ pub(super) async fn announce(
         return malformed("must name this agent, and be signed with the next key");
     };
 
-    let key_id = Fingerprint::of(&key).to_string();
+    let key_id = Fingerprint::from_key(&key).to_string();
     let mut tx = store.begin().await?;
     let holder = agents::find_by_key(&mut tx, &key_id).await?;
     if holder.is_some_and(|it| it.id != agent.id || it.next_key_id.as_ref() != Some(&key_id)) {

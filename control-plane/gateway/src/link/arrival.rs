@@ -40,7 +40,7 @@ pub(super) async fn receive(
     stop: &CancellationToken,
 ) {
     let Connection { key, address, mut recv, mut send, quic } = connection;
-    let agent = Fingerprint::of(&key);
+    let agent = Fingerprint::from_key(&key);
 
     let end = match first_frame(gateway, address, &key, &mut send, &mut recv, stop).await {
         Err(end) => end,
@@ -243,7 +243,7 @@ struct Presence<'g> {
 impl<'g> Presence<'g> {
     fn begin(gateway: &'g Gateway, admitted: &'g Admitted, key: &VerifyingKey) -> (Self, Line) {
         let agent = &admitted.agent;
-        let key_id = Fingerprint::of(key).to_string();
+        let key_id = Fingerprint::from_key(key).to_string();
         let line =
             gateway.registry.join(&agent.id, key_id, agent.organisation_id, admitted.session_id);
         gateway.shared.metrics.link_agents_connected.inc();

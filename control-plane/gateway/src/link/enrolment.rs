@@ -51,7 +51,7 @@ async fn try_enroll(
     key: &VerifyingKey,
     request: &EnrollRequest,
 ) -> Result<Outcome, StoreError> {
-    let key_id = Fingerprint::of(key).to_string();
+    let key_id = Fingerprint::from_key(key).to_string();
     let mut tx = store.begin().await?;
     let hash = token::secret_hash(&request.token_secret);
     let Some(token) = tokens::lock_by_secret(&mut tx, hash.to_vec()).await? else {

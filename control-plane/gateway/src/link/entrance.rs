@@ -35,7 +35,7 @@ impl Entrance {
 
     /// Handles a WebSocket upgrade request from the client at `address`.
     pub fn answer(&self, mut request: Request, address: IpAddr) -> Response {
-        let Some(response) = websocket::response(&request) else {
+        let Some(response) = websocket::upgrade_response(&request) else {
             let text = "Agents connect here with a WebSocket.\n";
             return (StatusCode::UPGRADE_REQUIRED, text).into_response();
         };

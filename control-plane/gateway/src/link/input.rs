@@ -1,7 +1,7 @@
 //! Validates the metadata in an agent's enrolment request and `Hello`.
 
 use crate::limits::HELLO_BATCH_NUMBER;
-use hyperverge_protocol::limits::{CAPABILITIES, SHORT_TEXT_BYTES};
+use hyperverge_protocol::limits::{MAX_CAPABILITIES, MAX_SHORT_TEXT_BYTES};
 use hyperverge_protocol::problem::FieldProblem;
 use hyperverge_protocol::token;
 use hyperverge_protocol::wire::{EnrollRequest, Hello};
@@ -38,7 +38,7 @@ pub(super) fn check_hello(hello: &Hello) -> Result<(), FieldProblem> {
         return problem("hello.lanes.next_number", "must be at most 2^53");
     }
 
-    if hello.capabilities.len() > CAPABILITIES {
+    if hello.capabilities.len() > MAX_CAPABILITIES {
         return problem("hello.capabilities", "must hold at most 64 entries");
     }
     for capability in &hello.capabilities {
@@ -51,7 +51,7 @@ pub(super) fn check_hello(hello: &Hello) -> Result<(), FieldProblem> {
 }
 
 fn short_text(field: &'static str, text: &str) -> Result<(), FieldProblem> {
-    if text.len() > SHORT_TEXT_BYTES {
+    if text.len() > MAX_SHORT_TEXT_BYTES {
         return problem(field, "must be at most 255 bytes");
     }
     if text.chars().any(char::is_control) {

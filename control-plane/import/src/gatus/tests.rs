@@ -18,9 +18,9 @@ fn import(condition: &str) -> Imported {
 /// `${FIVE}`.
 fn is_up(condition: &str, body: &str) -> bool {
     let source = import(condition).monitors[0].spec.assert[0].replace("${FIVE}", "5");
-    let seen = Observation { status: Some(200), ..Observation::bare(Outcome::Ok, None, "") };
+    let seen = Observation { status: Some(200), ..Observation::new(Outcome::Ok, None, "") };
     let facts = Facts::new(&seen, &[], body.as_bytes(), false, 0);
-    Expression::parse(&source, Kind::Http).expect("valid").judge(&facts).is_ok()
+    Expression::parse(&source, Kind::Http).expect("valid").check(&facts).is_ok()
 }
 
 #[test]

@@ -2,7 +2,7 @@
 
 use super::document::{Document, Operation, Version, entries, items, plain};
 use anyhow::{Result, anyhow, ensure};
-use hyperverge_protocol::egress::UrlRule;
+use hyperverge_protocol::egress::UrlError;
 use hyperverge_protocol::egress::parse_url;
 use serde_json::Value;
 use url::{Host, Url};
@@ -204,7 +204,7 @@ fn swagger_server(root: &Value, location: Option<&Url>) -> Server {
 #[derive(Debug, thiserror::Error)]
 pub enum BaseUrlError {
     #[error("{0}")]
-    Invalid(UrlRule),
+    Invalid(UrlError),
     #[error("must have no query and no fragment")]
     HasQueryOrFragment,
 }

@@ -7,7 +7,7 @@ use super::dialect::Dialect;
 use super::document::{Document, Version, entries, items};
 use super::{composition, keyword};
 use crate::name::UniqueNames;
-use hyperverge_protocol::limits::SCHEMA_BYTES;
+use hyperverge_protocol::limits::MAX_SCHEMA_BYTES;
 use hyperverge_protocol::schema::CHECK_FORMATS;
 use serde_json::{Map, Value, json};
 use std::collections::{BTreeMap, BTreeSet};
@@ -90,8 +90,8 @@ impl<'a, 'p> Translation<'a, 'p> {
         depth: usize,
     ) -> Result<Value, String> {
         self.bytes += "{}".len();
-        if self.bytes > SCHEMA_BYTES {
-            return Err(format!("must be at most {SCHEMA_BYTES} bytes"));
+        if self.bytes > MAX_SCHEMA_BYTES {
+            return Err(format!("must be at most {MAX_SCHEMA_BYTES} bytes"));
         }
         if depth > DEPTH {
             return Err(format!("must have at most {DEPTH} nested schemas"));

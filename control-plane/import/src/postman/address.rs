@@ -5,7 +5,7 @@ use super::variables::Variables;
 use crate::documents::items;
 use crate::draft::Draft;
 use crate::values;
-use hyperverge_protocol::placeholders::in_url;
+use hyperverge_protocol::placeholders::url_encode;
 use serde_json::Value;
 
 /// Returns `true` for type placeholders such as `<integer>`, which appear in collections generated
@@ -116,5 +116,5 @@ fn path_variable(
 /// are left unchanged.
 fn escaped(text: &str, marks: &str) -> String {
     let is_plain = |c: char| c.is_ascii_graphic() && !"\"#<>".contains(c) && !marks.contains(c);
-    text.chars().map(|c| if is_plain(c) { c.into() } else { in_url(&c.to_string()) }).collect()
+    text.chars().map(|c| if is_plain(c) { c.into() } else { url_encode(&c.to_string()) }).collect()
 }

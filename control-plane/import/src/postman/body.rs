@@ -4,7 +4,7 @@ use super::collection::{enabled, text};
 use super::variables::Variables;
 use crate::draft::Draft;
 use hyperverge_protocol::monitor::Graphql;
-use hyperverge_protocol::placeholders::pieces;
+use hyperverge_protocol::placeholders::split_template;
 use serde_json::{Map, Value};
 use url::form_urlencoded::byte_serialize;
 
@@ -86,5 +86,5 @@ fn in_form(text: &str) -> String {
         byte_serialize(text.as_bytes()).collect::<String>()
             + &name.map(|it| format!("{{{{{it}}}}}")).unwrap_or_default()
     };
-    pieces(text).map(piece).collect()
+    split_template(text).map(piece).collect()
 }

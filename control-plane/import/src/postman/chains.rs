@@ -7,9 +7,9 @@ use crate::effects;
 use crate::imported::free_title;
 use crate::name::UniqueNames;
 use hyperverge_protocol::duration::Span;
-use hyperverge_protocol::limits::NAME_BYTES;
+use hyperverge_protocol::limits::MAX_NAME_BYTES;
 use hyperverge_protocol::monitor::{Kind, Method};
-use hyperverge_protocol::probes::flow::STEPS;
+use hyperverge_protocol::probes::flow::MAX_FLOW_STEPS;
 use std::collections::{BTreeMap, BTreeSet};
 
 /// Timeout for imported flows, since Postman doesn't define one.
@@ -24,7 +24,7 @@ pub(super) fn monitors(
         let members: Vec<&Request> = chain.iter().map(|at| &requests[*at]).collect();
         let mut draft = match members[..] {
             [only] => Ok(single(only)),
-            _ if members.len() > STEPS => Err(format!("it needs values of more than {} other requests", STEPS - 1)),
+            _ if members.len() > MAX_FLOW_STEPS => Err(format!("it needs values of more than {} other requests", MAX_FLOW_STEPS - 1)),
             _ => Ok(flow(requests, &chain)),
         };
 
@@ -70,7 +70,7 @@ fn chains(requests: &[Request]) -> BTreeMap<usize, BTreeSet<usize>> {
     // Split any chain that is too long for one flow into a flow for each request that nothing else
     // depends on.
     let long: Vec<usize> = chains
-        .extract_if(.., |_, chain| chain.len() > STEPS)
+        .extract_if(.., |_, chain| chain.len() > MAX_FLOW_STEPS)
         .flat_map(|(_, chain)| chain)
         .collect();
     let sources: BTreeSet<usize> =
@@ -88,7 +88,7 @@ fn chains(requests: &[Request]) -> BTreeMap<usize, BTreeSet<usize>> {
 fn with_sources(requests: &[Request], last: usize) -> BTreeSet<usize> {
     let mut chain = BTreeSet::new();
     let mut stack = vec![last];
-    while chain.len() <= STEPS
+    while chain.len() <= MAX_FLOW_STEPS
         && let Some(index) = stack.pop()
     {
         if chain.insert(index) {
@@ -131,7 +131,7 @@ fn flow(requests: &[Request], chain: &BTreeSet<usize>) -> Draft {
         let Request { step, draft: own, uses, .. } = &requests[at];
         let mut step = step.clone();
         let name = step.name.replace(char::is_control, " ");
-        step.name = names.add(&name[..name.floor_char_boundary(NAME_BYTES - 3)], ' ');
+        step.name = names.add(&name[..name.floor_char_boundary(MAX_NAME_BYTES - 3)], ' ');
         step.take.retain(|name, _| used.contains(&(at, name.clone())));
 
         let path = step

@@ -5,7 +5,7 @@ use super::script::{self, Effects};
 use super::variables::{Variable, Variables, taken_name};
 use super::{address, auth, body};
 use crate::draft::Draft;
-use hyperverge_protocol::limits::ASSERTIONS;
+use hyperverge_protocol::limits::MAX_ASSERTIONS;
 use hyperverge_protocol::monitor::{Kind, Method};
 use hyperverge_protocol::probes::flow::FlowStep;
 use serde_json::json;
@@ -56,7 +56,7 @@ pub(super) fn convert(
     step.take =
         effects.taken.iter().map(|(name, source)| (taken_name(name), source.clone())).collect();
     step.status = effects.status().unwrap_or(step.status);
-    let per_assertion = effects.assertions.len().div_ceil(ASSERTIONS).max(1);
+    let per_assertion = effects.assertions.len().div_ceil(MAX_ASSERTIONS).max(1);
     step.assert = effects.assertions.chunks(per_assertion).map(|some| some.join(" && ")).collect();
     draft.spec.expect.schema = effects.schema;
     draft.spec.http.verify = entry.verifies;

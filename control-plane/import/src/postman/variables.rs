@@ -3,8 +3,8 @@
 use super::collection::{enabled, text};
 use crate::draft::Draft;
 use crate::{name, values};
-use hyperverge_protocol::limits::{NAME_BYTES, REQUEST_BODY_BYTES};
-use hyperverge_protocol::placeholders::pieces;
+use hyperverge_protocol::limits::{MAX_NAME_BYTES, MAX_REQUEST_BODY_BYTES};
+use hyperverge_protocol::placeholders::split_template;
 use hyperverge_protocol::redaction::fields::names::is_secret;
 use serde_json::Value;
 use std::collections::{BTreeMap, BTreeSet};
@@ -43,7 +43,7 @@ pub(super) struct Variables<'a> {
 /// Converts a Postman variable name into a valid flow variable name.
 pub(super) fn taken_name(variable: &str) -> String {
     let plain = |c: char| if c.is_ascii_alphanumeric() { c } else { '_' };
-    let name: String = variable.chars().map(plain).take(NAME_BYTES - 1).collect();
+    let name: String = variable.chars().map(plain).take(MAX_NAME_BYTES - 1).collect();
     if hyperverge_protocol::placeholders::is_built_in(&name) { format!("{name}_") } else { name }
 }
 
@@ -119,10 +119,10 @@ impl<'a> Variables<'a> {
         draft: &mut Draft,
         done: &mut String,
     ) -> Result<(), String> {
-        for (text, name) in pieces(text) {
+        for (text, name) in split_template(text) {
             done.push_str(text);
-            if done.len() > REQUEST_BODY_BYTES {
-                return Err(format!("a part of it has more than {REQUEST_BODY_BYTES} bytes"));
+            if done.len() > MAX_REQUEST_BODY_BYTES {
+                return Err(format!("a part of it has more than {MAX_REQUEST_BODY_BYTES} bytes"));
             }
 
             let Some(name) = name else { continue };

@@ -12,7 +12,7 @@ use hyperverge_control_store::{StoreError, Tx};
 use hyperverge_protocol::envelope::{self, Purpose};
 use hyperverge_protocol::identity::{Fingerprint, IdentityError};
 use hyperverge_protocol::limits;
-use hyperverge_protocol::monitor::{for_agents, sends_traceparent};
+use hyperverge_protocol::monitor::{to_agent_json, sends_traceparent};
 use hyperverge_protocol::wire;
 use prost::Message;
 use sha2::{Digest, Sha256};
@@ -73,10 +73,10 @@ impl Signer<'_> {
             Some(stored) => self.change(tx, agent, stored, touched).await?,
             None => self.make(tx, agent).await?,
         };
-        if parts.hashes.len() > limits::SET_PARTS {
+        if parts.hashes.len() > limits::MAX_SET_PARTS {
             parts = self.make(tx, agent).await?;
         }
-        if parts.hashes.len() > limits::SET_PARTS {
+        if parts.hashes.len() > limits::MAX_SET_PARTS {
             return Err(SetError::TooLarge { agent: agent.id.clone() });
         }
 
@@ -219,7 +219,7 @@ fn assignment(asked: AssignedMonitor) -> Option<(MonitorId, wire::Assignment)> {
         monitor_id: Bytes::copy_from_slice(asked.monitor_id.as_bytes()),
         revision: asked.revision.unsigned_abs(),
         traceparent: sends_traceparent(&spec),
-        spec_json: for_agents(spec).into(),
+        spec_json: to_agent_json(spec).into(),
         anchor_ms: asked.anchor_ms.as_millis(),
         interval_ms: asked.interval_ms.as_millis().unsigned_abs(),
         first_slot: asked.first_slot,

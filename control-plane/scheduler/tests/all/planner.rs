@@ -135,7 +135,7 @@ async fn successor_ignores_state_of_distrusted_agent() {
         states::put_row(&mut tx, organisation, monitor, region, &down).await.unwrap();
 
         let second = SigningKey::from_bytes(&[8; 32]).verifying_key();
-        let id = Fingerprint::of(&second).to_string();
+        let id = Fingerprint::from_key(&second).to_string();
         let new = NewAgent {
             organisation_id: organisation,
             id: &id,
@@ -286,7 +286,7 @@ async fn regions_that_join_and_have_nobody_leave_it_unknown() {
             let public = SigningKey::from_bytes(&[key; 32]).verifying_key();
             let new = NewAgent {
                 organisation_id: fixture.organisation,
-                id: &Fingerprint::of(&public).to_string(),
+                id: &Fingerprint::from_key(&public).to_string(),
                 public_key: public.as_bytes(),
                 region_id,
                 host_name: region,

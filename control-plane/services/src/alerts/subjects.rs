@@ -95,7 +95,7 @@ pub async fn affected(
     let of = |incident: &&&Incident| {
         let region = incident.regions.first().map(|region| region.region.as_str());
         let is_private = regions.iter().any(|it| it.is_private && Some(&*it.name) == region);
-        let monitors = all.iter().copied().filter(|(spec, _)| !(is_private && spec.every_region()));
+        let monitors = all.iter().copied().filter(|(spec, _)| !(is_private && spec.runs_in_all_regions()));
         (incident.id, AffectedMonitors::of(region.unwrap_or_default(), monitors))
     };
     Ok(offline.iter().map(of).collect())

@@ -9,7 +9,7 @@ mod proxy;
 use super::idle::Idle;
 use crate::limits::{DELIVERY_ADDRESSES, DELIVERY_CONNECT};
 use hyperverge_control_base::settings::EgressSettings;
-use hyperverge_protocol::egress::{AddressRule, Cidr, Destination, EgressPolicy};
+use hyperverge_protocol::egress::{EgressViolation, Cidr, Destination, EgressPolicy};
 use hyperverge_trust::Roots;
 use hyperverge_tunnel::proxy::authorization;
 use rustls::CertificateError;
@@ -34,7 +34,7 @@ impl<T: AsyncRead + AsyncWrite + Send + Sync + Unpin + std::fmt::Debug> Stream f
 #[derive(Debug, thiserror::Error)]
 pub enum ConnectError {
     #[error("{0}")]
-    Refused(#[from] AddressRule),
+    Refused(#[from] EgressViolation),
     #[error("plain http is only sent to addresses that [egress] allow lists, and {0} is not one")]
     Plain(IpAddr),
     #[error("the name {0} cannot be looked up")]
@@ -126,7 +126,7 @@ impl Connector {
     /// Returns a connector for servers configured by the operator. These are trusted, so any
     /// address is allowed except cloud metadata services.
     pub(crate) fn for_operators_server(&self) -> Self {
-        Self { policy: EgressPolicy::everywhere(), owner: Owner::Operator, ..self.clone() }
+        Self { policy: EgressPolicy::allow_all(), owner: Owner::Operator, ..self.clone() }
     }
 
     /// Returns a connector for URLs supplied by anonymous visitors. Host names must resolve locally
@@ -158,7 +158,7 @@ impl Connector {
         }
 
         let ips: Vec<IpAddr> = addresses.iter().map(SocketAddr::ip).collect();
-        let may_quote = !ips.is_empty() && EgressPolicy::default().judge_all(&ips).is_ok();
+        let may_quote = !ips.is_empty() && EgressPolicy::default().check_addresses(&ips).is_ok();
         // Bypass the proxy for an operator's loopback server, such as Vault Agent, so that the
         // proxy never sees its token.
         let is_local =
@@ -204,11 +204,11 @@ impl Connector {
     }
 
     async fn judged(&self, url: &Url, port: u16) -> Result<Vec<SocketAddr>, ConnectError> {
-        let addresses = match self.policy.judge_url_host(url)? {
+        let addresses = match self.policy.check_url_host(url)? {
             Destination::Addresses(addresses) => addresses,
             Destination::Name(name) => {
                 let addresses = resolve(name).await?;
-                self.policy.judge_all(&addresses)?;
+                self.policy.check_addresses(&addresses)?;
                 addresses
             }
         };

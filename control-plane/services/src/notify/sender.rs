@@ -9,7 +9,7 @@ use hyperverge_control_base::settings::Settings;
 use hyperverge_control_base::settings::smtp_url::SmtpUrlRule;
 use hyperverge_control_core::notification::{AttemptResult, Outgoing, Payload};
 use hyperverge_logging::info;
-use hyperverge_protocol::egress::AddressRule;
+use hyperverge_protocol::egress::EgressViolation;
 use hyperverge_protocol::trace_context::{TRACEPARENT, TraceContext};
 use hyperverge_trust::Roots;
 use serde_json::Value;
@@ -46,7 +46,7 @@ impl Progress {
 
     /// Records the private address, if `error` means that the egress policy blocked one.
     pub(super) fn record_connect_error(&self, error: &ConnectError) {
-        if let ConnectError::Refused(AddressRule::NotPublic(address)) = error {
+        if let ConnectError::Refused(EgressViolation::NotPublic(address)) = error {
             self.blocked_address.get_or_init(|| *address);
         }
     }
@@ -151,7 +151,7 @@ mod tests {
         progress.record_connect_error(&ConnectError::Plain(address));
         assert_eq!(progress.blocked_address(), None);
 
-        progress.record_connect_error(&AddressRule::NotPublic(address).into());
+        progress.record_connect_error(&EgressViolation::NotPublic(address).into());
         assert_eq!(progress.blocked_address(), Some(address));
     }
 }

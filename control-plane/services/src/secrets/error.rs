@@ -4,7 +4,7 @@ use crate::limits::SECRET_READ;
 use http::StatusCode;
 use hyperverge_control_core::secrets::named::SecretValueError;
 use hyperverge_control_core::secrets::source::SelectKeyError;
-use hyperverge_protocol::egress::UrlRule;
+use hyperverge_protocol::egress::UrlError;
 use std::error::Error;
 use std::sync::Arc;
 
@@ -26,7 +26,7 @@ pub enum SecretReadError {
     #[error("no request: {0}")]
     InvalidRequest(Arc<http::Error>),
     #[error("aws_url {0}")]
-    InvalidAwsUrl(UrlRule),
+    InvalidAwsUrl(UrlError),
     #[error("{service} answered {}", format!("{status} {code}").trim_end())]
     AwsStatus { service: &'static str, status: StatusCode, code: String },
     #[error("it has no SecretString")]

@@ -2,7 +2,7 @@
 
 use super::{Managers, SecretReadError, file};
 use http::StatusCode;
-use hyperverge_protocol::placeholders::in_url;
+use hyperverge_protocol::placeholders::url_encode;
 use serde::Deserialize;
 use serde_json::{Map, Value};
 use url::Url;
@@ -21,7 +21,7 @@ pub(super) async fn read(managers: &Managers, path: &str) -> Result<String, Secr
             .await
             .map_err(|why| why.in_token_file("vault_token_path"))?,
     };
-    let path: Vec<String> = path.split('/').map(in_url).collect();
+    let path: Vec<String> = path.split('/').map(url_encode).collect();
     let url = format!("{}/v1/{}", settings.vault_url.trim_end_matches('/'), path.join("/"));
 
     let get = |url: &str| {

@@ -147,5 +147,5 @@ fn context(origin: &Origin, row: &NewResult) -> TraceContext {
             origin.region_id.as_bytes(),
         )
     });
-    seed.check(row.slot, row.burst_id.as_uuid(), row.burst_index)
+    seed.context_for_check(row.slot, row.burst_id.as_uuid(), row.burst_index)
 }

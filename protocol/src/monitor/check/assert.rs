@@ -1,8 +1,8 @@
 //! Validates the expressions in `assert` and `measure`.
 
 use super::Problems;
-use crate::expression::{Expression, Rule};
-use crate::limits::{ASSERTIONS, MEASUREMENTS, NAME_BYTES};
+use crate::expression::{Expression, CompileError};
+use crate::limits::{MAX_ASSERTIONS, MAX_MEASUREMENTS, MAX_NAME_BYTES};
 use crate::monitor::{Kind, MonitorSpec};
 use crate::placeholders::UUID;
 use std::collections::BTreeSet;
@@ -16,53 +16,53 @@ pub(crate) struct Scope<'a> {
 
 impl Scope<'_> {
     /// Validates an expression that must evaluate to a boolean.
-    pub(crate) fn test(&self, source: &str, field: &str, found: &mut Problems) {
-        self.check(Expression::parse(source, self.kind), field, found);
+    pub(crate) fn check_assertion(&self, source: &str, field: &str, problems: &mut Problems) {
+        self.check_parsed(Expression::parse(source, self.kind), field, problems);
     }
 
     /// Validates an expression that may evaluate to any type.
-    pub(crate) fn value(&self, source: &str, field: &str, found: &mut Problems) {
-        self.check(Expression::parse_value(source, self.kind), field, found);
+    pub(crate) fn check_value(&self, source: &str, field: &str, problems: &mut Problems) {
+        self.check_parsed(Expression::parse_value(source, self.kind), field, problems);
     }
 
-    fn check(&self, parsed: Result<Expression, Rule>, field: &str, found: &mut Problems) {
+    fn check_parsed(&self, parsed: Result<Expression, CompileError>, field: &str, problems: &mut Problems) {
         let expression = match parsed {
             Ok(expression) => expression,
-            Err(rule) => return found.unless(false, field, rule.to_string()),
+            Err(error) => return problems.require(false, field, error.to_string()),
         };
-        found.patterns(field, &expression.patterns());
+        problems.charge_patterns(field, &expression.patterns());
         if let Some(name) = expression.value_names().find(|name| !self.values.contains(name)) {
-            found.unless(false, field, format!("uses values.{name}, which no earlier step takes"));
+            problems.require(false, field, format!("uses values.{name}, which no earlier step takes"));
         }
     }
 }
 
-pub(super) fn check(spec: &MonitorSpec, found: &mut Problems) {
-    let taken = spec.flow.steps.iter().flat_map(|step| step.take.keys()).map(String::as_str);
-    let has_id = spec.kind == Kind::Flow || spec.http.placeholders;
-    let values = taken.chain(has_id.then_some(UUID)).collect();
+pub(super) fn check(spec: &MonitorSpec, problems: &mut Problems) {
+    let captured = spec.flow.steps.iter().flat_map(|step| step.take.keys()).map(String::as_str);
+    let has_uuid = spec.kind == Kind::Flow || spec.http.placeholders;
+    let values = captured.chain(has_uuid.then_some(UUID)).collect();
     let scope = Scope { kind: spec.kind, values: &values };
-    check_measure(spec, &scope, found);
+    check_measure(spec, &scope, problems);
 
-    if spec.assert.len() > ASSERTIONS {
-        return found.unless(false, "assert", "must be at most 16 expressions");
+    if spec.assert.len() > MAX_ASSERTIONS {
+        return problems.require(false, "assert", "must be at most 16 expressions");
     }
     for (index, source) in spec.assert.iter().enumerate() {
-        scope.test(source, &format!("assert[{index}]"), found);
+        scope.check_assertion(source, &format!("assert[{index}]"), problems);
     }
 }
 
-fn check_measure(spec: &MonitorSpec, scope: &Scope<'_>, found: &mut Problems) {
+fn check_measure(spec: &MonitorSpec, scope: &Scope<'_>, problems: &mut Problems) {
     if !spec.measure.is_empty() && !matches!(spec.kind, Kind::Http | Kind::Flow) {
-        return found.unless(false, "measure", "must be absent unless kind is http or flow");
+        return problems.require(false, "measure", "must be absent unless kind is http or flow");
     }
 
-    found.unless(spec.measure.len() <= MEASUREMENTS, "measure", "must be at most 8 numbers");
-    for (name, source) in spec.measure.iter().take(MEASUREMENTS) {
+    problems.require(spec.measure.len() <= MAX_MEASUREMENTS, "measure", "must be at most 8 numbers");
+    for (name, source) in spec.measure.iter().take(MAX_MEASUREMENTS) {
         let field = format!("measure.{name}");
-        let is_name = (1..=NAME_BYTES).contains(&name.len())
+        let is_valid_name = (1..=MAX_NAME_BYTES).contains(&name.len())
             && name.bytes().all(|b| b.is_ascii_alphanumeric() || b"_-.".contains(&b));
-        found.unless(is_name, &field, "must have a name of 1 to 63 letters, digits, _, - and .");
-        scope.value(source, &field, found);
+        problems.require(is_valid_name, &field, "must have a name of 1 to 63 letters, digits, _, - and .");
+        scope.check_value(source, &field, problems);
     }
 }

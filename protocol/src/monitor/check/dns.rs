@@ -1,101 +1,101 @@
 //! Validates a DNS monitor's target, `dns` section and expected response.
 
 use super::Problems;
-use super::target::{judge_host, judge_tls_host};
+use super::target::{check_host, check_tls_host};
 use crate::dns::{DomainName, RecordData, authority_type, is_rcode};
 use crate::egress::{parse_endpoint, parse_url};
 use crate::limits;
 use crate::monitor::{DnsTransport, MonitorSpec, RecordType};
 use std::net::IpAddr;
 
-pub(crate) fn check(spec: &MonitorSpec, found: &mut Problems) {
-    check_target(spec, found);
-    check_server(spec, found);
-    check_answer(spec, found);
-    check_data("expect.authority", &spec.expect.authority, authority_type, found);
+pub(crate) fn check(spec: &MonitorSpec, problems: &mut Problems) {
+    check_target(spec, problems);
+    check_server(spec, problems);
+    check_expected_response(spec, problems);
+    check_record_data("expect.authority", &spec.expect.authority, authority_type, problems);
 }
 
-fn check_target(spec: &MonitorSpec, found: &mut Problems) {
+fn check_target(spec: &MonitorSpec, problems: &mut Problems) {
     if spec.target.parse::<IpAddr>().is_ok() {
-        return found.unless(
+        return problems.require(
             spec.dns.record == RecordType::Ptr,
             "target",
             "must be a domain name; an address is asked about with dns.record PTR",
         );
     }
     if spec.target.contains("://") {
-        let rule = "must be a domain name, such as example.com, not a URL";
-        return found.unless(false, "target", rule);
+        let message = "must be a domain name, such as example.com, not a URL";
+        return problems.require(false, "target", message);
     }
-    if let Err(rule) = spec.target.parse::<DomainName>() {
-        found.unless(false, "target", rule.to_string());
+    if let Err(error) = spec.target.parse::<DomainName>() {
+        problems.require(false, "target", error.to_string());
     }
 }
 
-fn check_server(spec: &MonitorSpec, found: &mut Problems) {
+fn check_server(spec: &MonitorSpec, problems: &mut Problems) {
     let (dns, field) = (&spec.dns, "dns.server");
     let Some(server) = &dns.server else {
-        found.unless(
+        problems.require(
             !dns.transport.is_encrypted(),
             field,
             "must be given with dns.transport tls, https and quic",
         );
-        return found.unless(
+        return problems.require(
             spec.network.addresses.is_empty(),
             "network.addresses",
             "must be absent unless dns.server is given",
         );
     };
 
-    if server.len() > limits::TARGET_BYTES {
-        return found.unless(false, field, "must be at most 2048 bytes");
+    if server.len() > limits::MAX_TARGET_BYTES {
+        return problems.require(false, field, "must be at most 2048 bytes");
     }
 
     if dns.transport == DnsTransport::Https && server.contains("://") {
         match parse_url(server) {
-            Err(rule) => found.unless(false, field, rule.to_string()),
+            Err(error) => problems.require(false, field, error.to_string()),
             Ok(url) => {
-                found.unless(url.scheme() == "https", field, "must be an https URL");
-                let template = url.query().is_some() || server.contains(['{', '}']);
-                found.unless(!template, field, "must be a URL without a query or a template");
-                judge_host(&url, field, found);
-                judge_tls_host(&url, field, found);
+                problems.require(url.scheme() == "https", field, "must be an https URL");
+                let has_query_or_template = url.query().is_some() || server.contains(['{', '}']);
+                problems.require(!has_query_or_template, field, "must be a URL without a query or a template");
+                check_host(&url, field, problems);
+                check_tls_host(&url, field, problems);
             }
         }
         return;
     }
 
     match parse_endpoint(server) {
-        Err(rule) => found.unless(false, field, rule.to_string()),
+        Err(error) => problems.require(false, field, error.to_string()),
         Ok(endpoint) => {
-            judge_host(&endpoint.url, field, found);
-            judge_tls_host(&endpoint.url, field, found);
+            check_host(&endpoint.url, field, problems);
+            check_tls_host(&endpoint.url, field, problems);
         }
     }
 }
 
-fn check_answer(spec: &MonitorSpec, found: &mut Problems) {
+fn check_expected_response(spec: &MonitorSpec, problems: &mut Problems) {
     let expect = &spec.expect;
-    if expect.rcode.len() > limits::DNS_EXPECTED {
-        found.unless(false, "expect.rcode", "must be at most 32 codes");
+    if expect.rcode.len() > limits::MAX_DNS_EXPECTATIONS {
+        problems.require(false, "expect.rcode", "must be at most 32 codes");
     } else {
         for (index, rcode) in expect.rcode.iter().enumerate() {
             let field = format!("expect.rcode[{index}]");
-            found.unless(
+            problems.require(
                 is_rcode(rcode),
                 &field,
                 "must be a response code in capital letters, such as NOERROR or NXDOMAIN",
             );
-            found.unless(!expect.rcode[..index].contains(rcode), &field, "must not repeat");
+            problems.require(!expect.rcode[..index].contains(rcode), &field, "must not repeat");
         }
     }
 
-    check_data("expect.answers", &expect.answers, |_| spec.dns.record, found);
+    check_record_data("expect.answers", &expect.answers, |_| spec.dns.record, problems);
     for (field, ttl) in [("expect.ttl", expect.ttl), ("warn.ttl", spec.warn.ttl)] {
         if let Some(ttl) = ttl {
-            let whole = ttl.0.subsec_nanos() == 0;
-            found.unless(
-                whole && (1..=limits::DNS_TTL_S).contains(&ttl.0.as_secs()),
+            let is_whole_seconds = ttl.0.subsec_nanos() == 0;
+            problems.require(
+                is_whole_seconds && (1..=limits::MAX_DNS_TTL_SECS).contains(&ttl.0.as_secs()),
                 field,
                 "must be whole seconds, 1s to 2147483647s",
             );
@@ -103,21 +103,21 @@ fn check_answer(spec: &MonitorSpec, found: &mut Problems) {
     }
 }
 
-fn check_data(
+fn check_record_data(
     field: &str,
     data: &[String],
-    record: impl Fn(&str) -> RecordType,
-    found: &mut Problems,
+    record_type_of: impl Fn(&str) -> RecordType,
+    problems: &mut Problems,
 ) {
-    if data.len() > limits::DNS_EXPECTED {
-        return found.unless(false, field, "must be at most 32 records");
+    if data.len() > limits::MAX_DNS_EXPECTATIONS {
+        return problems.require(false, field, "must be at most 32 records");
     }
     for (index, text) in data.iter().enumerate() {
         let field = format!("{field}[{index}]");
-        if text.len() > limits::DNS_DATA_BYTES {
-            found.unless(false, &field, "must be at most 4096 bytes");
-        } else if let Err(rule) = RecordData::parse(record(text), text) {
-            found.unless(false, &field, rule.to_string());
+        if text.len() > limits::MAX_DNS_DATA_BYTES {
+            problems.require(false, &field, "must be at most 4096 bytes");
+        } else if let Err(error) = RecordData::parse(record_type_of(text), text) {
+            problems.require(false, &field, error.to_string());
         }
     }
 }

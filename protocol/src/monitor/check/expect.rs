@@ -5,64 +5,64 @@
 
 use super::{Problems, tls};
 use crate::limits;
-use crate::monitor::{Expect, Kind, Method, MonitorSpec, Share, StatusRange};
+use crate::monitor::{Expect, Kind, Method, MonitorSpec, Percentage, StatusRange};
 use crate::schema::Schema;
 use std::collections::BTreeMap;
 
-const NO_BODY: &str = "must be absent with HEAD, whose answer has no body";
-const HTTP: &[Kind] = &[Kind::Http];
-const DNS: &[Kind] = &[Kind::Dns];
-const ICMP: &[Kind] = &[Kind::Icmp];
+const HEAD_HAS_NO_BODY_MESSAGE: &str = "must be absent with HEAD, whose answer has no body";
+const HTTP_ONLY: &[Kind] = &[Kind::Http];
+const DNS_ONLY: &[Kind] = &[Kind::Dns];
+const ICMP_ONLY: &[Kind] = &[Kind::Icmp];
 
-pub(super) fn check(spec: &MonitorSpec, found: &mut Problems) {
-    check_kinds(spec, found);
-    check_latency(spec, found);
-    check_days(spec, found);
+pub(super) fn check(spec: &MonitorSpec, problems: &mut Problems) {
+    check_supported_fields(spec, problems);
+    check_latency(spec, problems);
+    check_certificate_expiry(spec, problems);
     if spec.kind == Kind::Http {
-        check_status(&spec.expect.status, found);
-        check_body(spec, found);
-        check_headers("expect.headers", &spec.expect.headers, found);
-        check_headers("warn.headers", &spec.warn.headers, found);
-        check_schemas(spec, found);
+        check_status(&spec.expect.status, problems);
+        check_body(spec, problems);
+        check_headers("expect.headers", &spec.expect.headers, problems);
+        check_headers("warn.headers", &spec.warn.headers, problems);
+        check_schemas(spec, problems);
     }
 }
 
 /// Rejects fields that the monitor's kind does not support.
-fn check_kinds(spec: &MonitorSpec, found: &mut Problems) {
+fn check_supported_fields(spec: &MonitorSpec, problems: &mut Problems) {
     let (expect, warn) = (&spec.expect, &spec.warn);
-    for (field, is_there, kinds) in [
-        ("expect.status", expect.status != Expect::default().status, HTTP),
-        ("expect.body", expect.body.is_some(), HTTP),
-        ("expect.body_without", expect.body_without.is_some(), HTTP),
-        ("expect.body_regex", expect.body_regex.is_some(), HTTP),
-        ("expect.headers", !expect.headers.is_empty(), HTTP),
-        ("expect.schema", expect.schema.is_some(), HTTP),
-        ("expect.first_byte", expect.first_byte.is_some(), HTTP),
-        ("warn.schema", warn.schema.is_some(), HTTP),
-        ("warn.headers", !warn.headers.is_empty(), HTTP),
-        ("warn.first_byte", warn.first_byte.is_some(), HTTP),
-        ("expect.loss", expect.loss.is_some(), ICMP),
-        ("expect.jitter", expect.jitter.is_some(), ICMP),
-        ("expect.rcode", !expect.rcode.is_empty(), DNS),
-        ("expect.answers", !expect.answers.is_empty(), DNS),
-        ("expect.answers_only", expect.answers_only, DNS),
-        ("expect.ttl", expect.ttl.is_some(), DNS),
-        ("expect.authoritative", expect.authoritative.is_some(), DNS),
-        ("expect.authority", !expect.authority.is_empty(), DNS),
-        ("warn.loss", warn.loss.is_some(), ICMP),
-        ("warn.jitter", warn.jitter.is_some(), ICMP),
-        ("warn.ttl", warn.ttl.is_some(), DNS),
+    for (field, is_set, kinds) in [
+        ("expect.status", expect.status != Expect::default().status, HTTP_ONLY),
+        ("expect.body", expect.body.is_some(), HTTP_ONLY),
+        ("expect.body_without", expect.body_without.is_some(), HTTP_ONLY),
+        ("expect.body_regex", expect.body_regex.is_some(), HTTP_ONLY),
+        ("expect.headers", !expect.headers.is_empty(), HTTP_ONLY),
+        ("expect.schema", expect.schema.is_some(), HTTP_ONLY),
+        ("expect.first_byte", expect.first_byte.is_some(), HTTP_ONLY),
+        ("warn.schema", warn.schema.is_some(), HTTP_ONLY),
+        ("warn.headers", !warn.headers.is_empty(), HTTP_ONLY),
+        ("warn.first_byte", warn.first_byte.is_some(), HTTP_ONLY),
+        ("expect.loss", expect.loss.is_some(), ICMP_ONLY),
+        ("expect.jitter", expect.jitter.is_some(), ICMP_ONLY),
+        ("expect.rcode", !expect.rcode.is_empty(), DNS_ONLY),
+        ("expect.answers", !expect.answers.is_empty(), DNS_ONLY),
+        ("expect.answers_only", expect.answers_only, DNS_ONLY),
+        ("expect.ttl", expect.ttl.is_some(), DNS_ONLY),
+        ("expect.authoritative", expect.authoritative.is_some(), DNS_ONLY),
+        ("expect.authority", !expect.authority.is_empty(), DNS_ONLY),
+        ("warn.loss", warn.loss.is_some(), ICMP_ONLY),
+        ("warn.jitter", warn.jitter.is_some(), ICMP_ONLY),
+        ("warn.ttl", warn.ttl.is_some(), DNS_ONLY),
     ] {
         let [kind] = kinds else { continue };
-        found.unless(
-            !is_there || spec.kind == *kind,
+        problems.require(
+            !is_set || spec.kind == *kind,
             field,
             format!("must be absent unless kind is {}", kind.as_str()),
         );
     }
 }
 
-fn check_latency(spec: &MonitorSpec, found: &mut Problems) {
+fn check_latency(spec: &MonitorSpec, problems: &mut Problems) {
     for (field, latency) in [
         ("expect.latency", spec.expect.latency),
         ("warn.latency", spec.warn.latency),
@@ -70,8 +70,8 @@ fn check_latency(spec: &MonitorSpec, found: &mut Problems) {
         ("warn.first_byte", spec.warn.first_byte),
     ] {
         let Some(latency) = latency else { continue };
-        found.unless(!latency.0.is_zero(), field, "must be more than 0");
-        found.unless(
+        problems.require(!latency.0.is_zero(), field, "must be more than 0");
+        problems.require(
             latency <= spec.timeout(),
             field,
             format!("must be at most the timeout ({})", spec.timeout()),
@@ -79,7 +79,7 @@ fn check_latency(spec: &MonitorSpec, found: &mut Problems) {
     }
 }
 
-fn check_days(spec: &MonitorSpec, found: &mut Problems) {
+fn check_certificate_expiry(spec: &MonitorSpec, problems: &mut Problems) {
     for (field, days) in [
         ("expect.certificate_days", spec.expect.certificate_days),
         ("expect.chain_days", spec.expect.chain_days),
@@ -87,31 +87,31 @@ fn check_days(spec: &MonitorSpec, found: &mut Problems) {
         ("warn.chain_days", spec.warn.chain_days),
     ] {
         let Some(days) = days else { continue };
-        found.unless((1..=3_650).contains(&days), field, "must be 1 to 3650");
-        found.unless(tls::speaks_tls(spec), field, "must be absent where no TLS is spoken");
+        problems.require((1..=3_650).contains(&days), field, "must be 1 to 3650");
+        problems.require(tls::uses_tls(spec), field, "must be absent where no TLS is spoken");
     }
 
-    for (field, share) in [
+    for (field, percentage) in [
         ("expect.certificate_share", spec.expect.certificate_share),
         ("expect.chain_share", spec.expect.chain_share),
         ("warn.certificate_share", spec.warn.certificate_share),
         ("warn.chain_share", spec.warn.chain_share),
     ] {
-        let Some(Share(share)) = share else { continue };
-        found.unless((1..=90).contains(&share), field, "must be 1% to 90%");
-        found.unless(tls::speaks_tls(spec), field, "must be absent where no TLS is spoken");
+        let Some(Percentage(percent)) = percentage else { continue };
+        problems.require((1..=90).contains(&percent), field, "must be 1% to 90%");
+        problems.require(tls::uses_tls(spec), field, "must be absent where no TLS is spoken");
     }
 }
 
-fn check_status(status: &[StatusRange], found: &mut Problems) {
-    found.unless(
-        (1..=limits::STATUS_RANGES).contains(&status.len()),
+fn check_status(status: &[StatusRange], problems: &mut Problems) {
+    problems.require(
+        (1..=limits::MAX_STATUS_RANGES).contains(&status.len()),
         "expect.status",
         "must hold 1 to 32 ranges",
     );
 }
 
-fn check_body(spec: &MonitorSpec, found: &mut Problems) {
+fn check_body(spec: &MonitorSpec, problems: &mut Problems) {
     let expect = &spec.expect;
     for (field, text) in [
         ("expect.body", &expect.body),
@@ -119,47 +119,47 @@ fn check_body(spec: &MonitorSpec, found: &mut Problems) {
         ("expect.body_regex", &expect.body_regex),
     ] {
         let Some(text) = text else { continue };
-        let fits = (1..=limits::PATTERN_BYTES).contains(&text.len());
-        found.unless(fits, field, "must be 1 to 1024 bytes");
-        found.unless(spec.http.method != Method::Head, field, NO_BODY);
-        if field == "expect.body_regex" && fits {
-            found.pattern(field, text);
+        let has_valid_length = (1..=limits::MAX_PATTERN_BYTES).contains(&text.len());
+        problems.require(has_valid_length, field, "must be 1 to 1024 bytes");
+        problems.require(spec.http.method != Method::Head, field, HEAD_HAS_NO_BODY_MESSAGE);
+        if field == "expect.body_regex" && has_valid_length {
+            problems.check_pattern(field, text);
         }
     }
 }
 
-fn check_schemas(spec: &MonitorSpec, found: &mut Problems) {
+fn check_schemas(spec: &MonitorSpec, problems: &mut Problems) {
     for (field, schema) in
         [("expect.schema", &spec.expect.schema), ("warn.schema", &spec.warn.schema)]
     {
         let Some(schema) = schema else { continue };
-        found.unless(spec.http.method != Method::Head, field, NO_BODY);
-        if let Err(rule) = Schema::compile(schema) {
-            found.unless(false, field, rule.to_string());
+        problems.require(spec.http.method != Method::Head, field, HEAD_HAS_NO_BODY_MESSAGE);
+        if let Err(error) = Schema::compile(schema) {
+            problems.require(false, field, error.to_string());
         }
     }
 }
 
-fn check_headers(field: &str, headers: &BTreeMap<String, String>, found: &mut Problems) {
-    if headers.len() > limits::HEADERS {
-        return found.unless(false, field, "must be at most 64 headers");
+fn check_headers(field: &str, headers: &BTreeMap<String, String>, problems: &mut Problems) {
+    if headers.len() > limits::MAX_HEADERS {
+        return problems.require(false, field, "must be at most 64 headers");
     }
-    let bytes: usize = headers.iter().map(|(name, value)| name.len() + value.len()).sum();
-    if bytes > limits::HEADER_BYTES {
-        return found.unless(false, field, "must be at most 16384 bytes together");
+    let total_bytes: usize = headers.iter().map(|(name, value)| name.len() + value.len()).sum();
+    if total_bytes > limits::MAX_HEADER_BYTES {
+        return problems.require(false, field, "must be at most 16384 bytes together");
     }
 
-    let mut names: Vec<String> = Vec::with_capacity(headers.len());
+    let mut seen_names: Vec<String> = Vec::with_capacity(headers.len());
     for (name, pattern) in headers {
         let field = format!("{field}.{name}");
-        found.unless(
+        problems.require(
             super::http::is_header_name(name),
             &field,
             "must be a header name (RFC 9110 token)",
         );
         let name = name.to_ascii_lowercase();
-        found.unless(!names.contains(&name), &field, "must not repeat a header in other letters");
-        names.push(name);
-        found.pattern(&field, pattern);
+        problems.require(!seen_names.contains(&name), &field, "must not repeat a header in other letters");
+        seen_names.push(name);
+        problems.check_pattern(&field, pattern);
     }
 }

@@ -1,30 +1,30 @@
 //! Validates the `http` section.
 
-use super::target::judge_tls_host;
+use super::target::check_tls_host;
 use super::{Problems, auth};
-use crate::egress::{AddressRule, EgressPolicy, ProxyScheme, UrlPrefix, parse_proxy};
+use crate::egress::{EgressViolation, EgressPolicy, ProxyScheme, UrlPrefix, parse_proxy};
 use crate::limits;
 use crate::monitor::{HttpOptions, HttpVersion, Kind, Method, MonitorSpec};
-use crate::placeholders::{BUILT_IN, is_built_in};
-use crate::problem::shown;
+use crate::placeholders::{BUILT_IN_NAMES, is_built_in};
+use crate::problem::redact_path;
 use std::collections::BTreeSet;
 
-pub(crate) fn check(spec: &MonitorSpec, found: &mut Problems) {
+pub(crate) fn check(spec: &MonitorSpec, problems: &mut Problems) {
     let http = &spec.http;
-    found.unless(http.redirects <= limits::REDIRECTS, "http.redirects", "must be at most 10");
-    check_node_header(http, found);
-    check_headers(http, found);
-    check_version(spec, found);
-    check_placeholders(spec, found);
-    check_graphql(http, found);
+    problems.require(http.redirects <= limits::MAX_REDIRECTS, "http.redirects", "must be at most 10");
+    check_node_header(http, problems);
+    check_headers(http, problems);
+    check_version(spec, problems);
+    check_placeholders(spec, problems);
+    check_graphql(http, problems);
 
     if let Some(body) = &http.body {
-        found.unless(
-            body.len() <= limits::REQUEST_BODY_BYTES,
+        problems.require(
+            body.len() <= limits::MAX_REQUEST_BODY_BYTES,
             "http.body",
             "must be at most 65536 bytes",
         );
-        found.unless(
+        problems.require(
             !matches!(http.method, Method::Get | Method::Head),
             "http.body",
             "must be absent with GET and HEAD",
@@ -33,7 +33,7 @@ pub(crate) fn check(spec: &MonitorSpec, found: &mut Problems) {
 }
 
 /// Validates the options shared by all HTTP-based monitor kinds.
-pub(super) fn check_shared(spec: &MonitorSpec, found: &mut Problems) {
+pub(super) fn check_shared(spec: &MonitorSpec, problems: &mut Problems) {
     let headers = match spec.kind {
         Kind::Http | Kind::Flow => ("http.headers", &spec.http.headers),
         Kind::Websocket => ("websocket.headers", &spec.websocket.headers),
@@ -41,92 +41,92 @@ pub(super) fn check_shared(spec: &MonitorSpec, found: &mut Problems) {
         _ => return,
     };
 
-    found.unless(
-        (1..=limits::LARGE_BODY_BYTES).contains(&(spec.http.body_limit as usize)),
+    problems.require(
+        (1..=limits::MAX_BODY_LIMIT).contains(&(spec.http.body_limit as usize)),
         "http.body_limit",
         "must be 1 to 16777216 bytes",
     );
 
-    if let Some(given) = &spec.http.auth {
-        auth::check(given, "http.auth", headers, found);
+    if let Some(credentials) = &spec.http.auth {
+        auth::check(credentials, "http.auth", headers, problems);
     }
     if let Some(proxy) = &spec.http.proxy {
-        check_proxy(spec, proxy, found);
+        check_proxy(spec, proxy, problems);
     }
     if let Some(prefix) = &spec.http.redirects_within {
         let field = "http.redirects_within";
-        let follows = matches!(spec.kind, Kind::Http | Kind::Flow);
-        found.unless(follows, field, "must be absent unless kind is http or flow");
-        if let Err(rule) = prefix.parse::<UrlPrefix>() {
-            found.unless(false, field, rule);
+        let follows_redirects = matches!(spec.kind, Kind::Http | Kind::Flow);
+        problems.require(follows_redirects, field, "must be absent unless kind is http or flow");
+        if let Err(error) = prefix.parse::<UrlPrefix>() {
+            problems.require(false, field, error);
         }
     }
 }
 
-fn check_graphql(http: &HttpOptions, found: &mut Problems) {
+fn check_graphql(http: &HttpOptions, problems: &mut Problems) {
     let Some(graphql) = &http.graphql else { return };
-    found.unless(!graphql.query.trim().is_empty(), "http.graphql.query", "must not be empty");
-    let fits = graphql.body().len() <= limits::REQUEST_BODY_BYTES;
-    found.unless(fits, "http.graphql", "must be at most 65536 bytes as JSON");
-    found.unless(http.body.is_none(), "http.graphql", "must be absent beside `http.body`");
-    let is_post = matches!(http.method, Method::Get | Method::Post);
-    found.unless(is_post, "http.method", "must be POST or absent beside `http.graphql`");
+    problems.require(!graphql.query.trim().is_empty(), "http.graphql.query", "must not be empty");
+    let is_within_limit = graphql.body().len() <= limits::MAX_REQUEST_BODY_BYTES;
+    problems.require(is_within_limit, "http.graphql", "must be at most 65536 bytes as JSON");
+    problems.require(http.body.is_none(), "http.graphql", "must be absent beside `http.body`");
+    let is_allowed_method = matches!(http.method, Method::Get | Method::Post);
+    problems.require(is_allowed_method, "http.method", "must be POST or absent beside `http.graphql`");
 }
 
-fn check_placeholders(spec: &MonitorSpec, found: &mut Problems) {
+fn check_placeholders(spec: &MonitorSpec, problems: &mut Problems) {
     if !spec.http.placeholders {
         return;
     }
     if let Some(name) = spec.http.placeholders_in(&spec.target).find(|name| !is_built_in(name)) {
-        let rule = format!("knows {BUILT_IN}, but the request has {{{{{}}}}}", shown(name));
-        found.unless(false, "http.placeholders", rule);
+        let message = format!("knows {BUILT_IN_NAMES}, but the request has {{{{{}}}}}", redact_path(name));
+        problems.require(false, "http.placeholders", message);
     }
 }
 
-fn check_version(spec: &MonitorSpec, found: &mut Problems) {
-    found.unless(
-        spec.http.version != HttpVersion::Http3 || speaks_tls(spec),
+fn check_version(spec: &MonitorSpec, problems: &mut Problems) {
+    problems.require(
+        spec.http.version != HttpVersion::Http3 || is_https_target(spec),
         "http.version",
         "must not be 3 unless the target is https",
     );
 }
 
 /// Returns `true` if the target URL uses HTTPS.
-pub(super) fn speaks_tls(spec: &MonitorSpec) -> bool {
+pub(super) fn is_https_target(spec: &MonitorSpec) -> bool {
     spec.target.get(..6).is_some_and(|scheme| scheme.eq_ignore_ascii_case("https:"))
 }
 
-fn check_proxy(spec: &MonitorSpec, text: &str, found: &mut Problems) {
+fn check_proxy(spec: &MonitorSpec, text: &str, problems: &mut Problems) {
     let field = "http.proxy";
-    if text.len() > limits::TARGET_BYTES {
-        return found.unless(false, field, "must be at most 2048 bytes");
+    if text.len() > limits::MAX_TARGET_BYTES {
+        return problems.require(false, field, "must be at most 2048 bytes");
     }
     let proxy = match parse_proxy(text) {
-        Err(rule) => return found.unless(false, field, rule.to_string()),
+        Err(error) => return problems.require(false, field, error.to_string()),
         Ok(proxy) => proxy,
     };
 
-    let metadata = matches!(
-        EgressPolicy::default().judge_url_host(&proxy.url),
-        Err(AddressRule::Metadata(_) | AddressRule::MetadataName(_))
+    let is_metadata = matches!(
+        EgressPolicy::default().check_url_host(&proxy.url),
+        Err(EgressViolation::Metadata(_) | EgressViolation::MetadataName(_))
     );
-    found.unless(!metadata, field, "must not be a cloud metadata service");
+    problems.require(!is_metadata, field, "must not be a cloud metadata service");
     if proxy.scheme == ProxyScheme::Https {
-        judge_tls_host(&proxy.url, field, found);
+        check_tls_host(&proxy.url, field, problems);
     }
 
-    found.unless(
+    problems.require(
         spec.http.version != HttpVersion::Http3,
         field,
         "must be absent with http.version 3, which no proxy carries",
     );
-    let plain_2 = spec.http.version == HttpVersion::Http2 && !speaks_tls(spec);
-    found.unless(
-        !plain_2 || proxy.scheme == ProxyScheme::Socks5,
+    let is_cleartext_http2 = spec.http.version == HttpVersion::Http2 && !is_https_target(spec);
+    problems.require(
+        !is_cleartext_http2 || proxy.scheme == ProxyScheme::Socks5,
         field,
         "must be socks5:// for http.version 2 without TLS",
     );
-    found.unless(
+    problems.require(
         spec.network.addresses.is_empty(),
         "network.addresses",
         "must be absent with http.proxy, which looks the target up itself",
@@ -150,20 +150,20 @@ const FRAMING_HEADERS: [&str; 13] = [
     "upgrade",
 ];
 
-fn check_headers(http: &HttpOptions, found: &mut Problems) {
+fn check_headers(http: &HttpOptions, problems: &mut Problems) {
     let field = "http.headers";
-    if http.headers.len() > limits::HEADERS {
-        return found.unless(false, field, "must be at most 64 headers");
+    if http.headers.len() > limits::MAX_HEADERS {
+        return problems.require(false, field, "must be at most 64 headers");
     }
-    let bytes: usize = http.headers.iter().map(|(name, value)| name.len() + value.len()).sum();
-    if bytes > limits::HEADER_BYTES {
-        return found.unless(false, field, "must be at most 16384 bytes together");
+    let total_bytes: usize = http.headers.iter().map(|(name, value)| name.len() + value.len()).sum();
+    if total_bytes > limits::MAX_HEADER_BYTES {
+        return problems.require(false, field, "must be at most 16384 bytes together");
     }
 
     let mut seen = BTreeSet::new();
     for (name, value) in &http.headers {
-        check_header(name, value, found);
-        found.unless(
+        check_header(name, value, problems);
+        problems.require(
             seen.insert(name.to_ascii_lowercase()),
             &format!("{field}.{name}"),
             "must not repeat a header in other letters",
@@ -171,33 +171,33 @@ fn check_headers(http: &HttpOptions, found: &mut Problems) {
     }
 }
 
-fn check_header(name: &str, value: &str, found: &mut Problems) {
+fn check_header(name: &str, value: &str, problems: &mut Problems) {
     let field = format!("http.headers.{name}");
-    found.unless(is_header_name(name), &field, "must be a header name (RFC 9110 token)");
-    found.unless(
+    problems.require(is_header_name(name), &field, "must be a header name (RFC 9110 token)");
+    problems.require(
         !value.bytes().any(|b| (b < 0x20 && b != b'\t') || b == 0x7f),
         &field,
         "must have a value without control characters",
     );
 
     let name = name.to_ascii_lowercase();
-    let rule = match name.as_str() {
+    let message = match name.as_str() {
         "host" => "must not be set: put the name in target, and the server in network.addresses",
         _ => "must not be a header that frames or routes the message",
     };
-    found.unless(!FRAMING_HEADERS.contains(&name.as_str()), &field, rule);
+    problems.require(!FRAMING_HEADERS.contains(&name.as_str()), &field, message);
 }
 
-fn check_node_header(http: &HttpOptions, found: &mut Problems) {
+fn check_node_header(http: &HttpOptions, problems: &mut Problems) {
     let Some(name) = &http.node_header else { return };
-    let fits = is_header_name(name) && name.len() <= limits::NAME_BYTES;
-    found.unless(fits, "http.node_header", "must be the name of a header, such as X-Served-By");
-    let rule = "must not be Set-Cookie, because notifications would show the cookie";
-    found.unless(!name.eq_ignore_ascii_case("set-cookie"), "http.node_header", rule);
+    let is_valid = is_header_name(name) && name.len() <= limits::MAX_NAME_BYTES;
+    problems.require(is_valid, "http.node_header", "must be the name of a header, such as X-Served-By");
+    let message = "must not be Set-Cookie, because notifications would show the cookie";
+    problems.require(!name.eq_ignore_ascii_case("set-cookie"), "http.node_header", message);
 }
 
 /// Returns `true` if `name` is a valid token (RFC 9110, section 5.6.2).
 pub(crate) fn is_header_name(name: &str) -> bool {
-    let token = |b: u8| b.is_ascii_alphanumeric() || b"!#$%&'*+-.^_`|~".contains(&b);
-    !name.is_empty() && name.bytes().all(token)
+    let is_token_byte = |b: u8| b.is_ascii_alphanumeric() || b"!#$%&'*+-.^_`|~".contains(&b);
+    !name.is_empty() && name.bytes().all(is_token_byte)
 }

@@ -1,7 +1,7 @@
 //! Validates the `login` section.
 
 use super::Problems;
-use crate::limits::CREDENTIAL_BYTES;
+use crate::limits::MAX_CREDENTIAL_BYTES;
 use crate::monitor::{Kind, LoginOptions, MonitorSpec, Security};
 
 /// The `login` options that a monitor kind supports.
@@ -10,12 +10,12 @@ pub(crate) struct LoginRules {
     pub(crate) security: &'static [Security],
     pub(crate) has_database: bool,
     /// Whether a password can be used without a user name.
-    pub(crate) may_be_nameless: bool,
+    pub(crate) allows_password_only: bool,
     /// Whether logging in requires TLS, because the protocol sends the password in plain text.
-    pub(crate) needs_security: bool,
+    pub(crate) requires_tls: bool,
 }
 
-pub(super) fn check(spec: &MonitorSpec, found: &mut Problems) {
+pub(super) fn check(spec: &MonitorSpec, problems: &mut Problems) {
     let login = &spec.login;
     if *login == LoginOptions::default() {
         return;
@@ -23,12 +23,12 @@ pub(super) fn check(spec: &MonitorSpec, found: &mut Problems) {
     let Some(rules) = spec.kind.info().login else {
         let kinds = Kind::ALL.into_iter().filter(|kind| kind.info().login.is_some());
         let kinds: Vec<&str> = kinds.map(Kind::as_str).collect();
-        let rule = format!("must be absent unless kind is one of {}", kinds.join(", "));
-        return found.unless(false, "login", rule);
+        let message = format!("must be absent unless kind is one of {}", kinds.join(", "));
+        return problems.require(false, "login", message);
     };
 
     let is_secured = login.security != Security::None;
-    found.unless(
+    problems.require(
         !is_secured || rules.security.contains(&login.security),
         "login.security",
         "must be a mode that this protocol supports",
@@ -40,30 +40,30 @@ pub(super) fn check(spec: &MonitorSpec, found: &mut Problems) {
         ("login.database", &login.database),
     ] {
         let Some(text) = text else { continue };
-        found.unless(
-            (1..=CREDENTIAL_BYTES).contains(&text.len()) && !text.chars().any(char::is_control),
+        problems.require(
+            (1..=MAX_CREDENTIAL_BYTES).contains(&text.len()) && !text.chars().any(char::is_control),
             field,
-            format!("must be 1 to {CREDENTIAL_BYTES} bytes without control characters"),
+            format!("must be 1 to {MAX_CREDENTIAL_BYTES} bytes without control characters"),
         );
     }
 
-    found.unless(
+    problems.require(
         rules.has_database || login.database.is_none(),
         "login.database",
         "must be absent unless kind is postgres or mysql",
     );
-    found.unless(
-        login.username.is_some() || rules.may_be_nameless || login.password.is_none(),
+    problems.require(
+        login.username.is_some() || rules.allows_password_only || login.password.is_none(),
         "login.username",
         "must be there when login.password is",
     );
-    found.unless(
+    problems.require(
         login.username.is_some() || login.database.is_none(),
         "login.username",
         "must be there when login.database is",
     );
-    found.unless(
-        is_secured || !rules.needs_security || login.password.is_none(),
+    problems.require(
+        is_secured || !rules.requires_tls || login.password.is_none(),
         "login.security",
         "must be starttls or tls when there is a password, which others could read otherwise",
     );

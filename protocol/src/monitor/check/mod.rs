@@ -24,30 +24,30 @@ use crate::names::{NAME_RULE, is_slug};
 use crate::problem::FieldProblem;
 
 pub(super) fn check(spec: &MonitorSpec) -> Vec<FieldProblem> {
-    let mut found = Problems::default();
-    check_name(spec, &mut found);
-    target::check(spec, &mut found);
-    check_times(spec, &mut found);
-    check_regions(spec, &mut found);
-    sections::check(spec, &mut found);
-    (spec.kind.info().check)(spec, &mut found);
-    http::check_shared(spec, &mut found);
-    login::check(spec, &mut found);
-    tls::check(spec, &mut found);
-    network::check(spec, &mut found);
-    expect::check(spec, &mut found);
-    assert::check(spec, &mut found);
-    super::agree::check(spec, &mut found);
-    super::trace::check(spec, &mut found);
-    check_policy(spec, &mut found);
-    check_lists(spec, &mut found);
-    check_runbook(spec, &mut found);
-    found.list
+    let mut problems = Problems::default();
+    check_name(spec, &mut problems);
+    target::check(spec, &mut problems);
+    check_interval_and_timeout(spec, &mut problems);
+    check_regions(spec, &mut problems);
+    sections::check(spec, &mut problems);
+    (spec.kind.info().validate)(spec, &mut problems);
+    http::check_shared(spec, &mut problems);
+    login::check(spec, &mut problems);
+    tls::check(spec, &mut problems);
+    network::check(spec, &mut problems);
+    expect::check(spec, &mut problems);
+    assert::check(spec, &mut problems);
+    super::agree::check(spec, &mut problems);
+    super::trace::check(spec, &mut problems);
+    check_policy(spec, &mut problems);
+    check_lists(spec, &mut problems);
+    check_runbook(spec, &mut problems);
+    problems.errors
 }
 
 /// Maps a field to the other fields whose validation depends on it. In addition, every
 /// kind-specific section depends on `kind`.
-const RESTS_ON: [(&str, &[&str]); 5] = [
+const DEPENDENT_FIELDS: [(&str, &[&str]); 5] = [
     ("kind", &["target", "login", "network", "expect", "warn", "assert", "measure", "agree"]),
     ("target", &["http", "tls", "network"]),
     ("http.method", &["http.body"]),
@@ -57,53 +57,53 @@ const RESTS_ON: [(&str, &[&str]); 5] = [
 
 /// Returns `true` if validating `field` depends on a field that already has an error, in which case
 /// a new error may be spurious.
-pub(super) fn rests_on(field: &str, problems: &[FieldProblem]) -> bool {
-    let is_faulty = |name: &str| problems.iter().any(|problem| problem.field.starts_with(name));
-    let rests = |names: &[&str]| names.iter().any(|name| field.starts_with(name));
-    (is_faulty("kind") && rests(&Kind::ALL.map(Kind::as_str)))
-        || RESTS_ON.iter().any(|(other, names)| rests(names) && is_faulty(other))
+pub(super) fn depends_on_invalid_field(field: &str, problems: &[FieldProblem]) -> bool {
+    let has_error = |name: &str| problems.iter().any(|problem| problem.field.starts_with(name));
+    let is_under_any = |names: &[&str]| names.iter().any(|name| field.starts_with(name));
+    (has_error("kind") && is_under_any(&Kind::ALL.map(Kind::as_str)))
+        || DEPENDENT_FIELDS.iter().any(|(dependency, dependents)| is_under_any(dependents) && has_error(dependency))
 }
 
 /// Collects a monitor's validation errors.
 #[derive(Default)]
 pub(crate) struct Problems {
-    list: Vec<FieldProblem>,
-    spent: patterns::Spent,
+    errors: Vec<FieldProblem>,
+    pattern_usage: patterns::PatternUsage,
 }
 
 impl Problems {
     /// Records `message` as an error in `field` if `condition` is false.
-    pub(crate) fn unless(&mut self, holds: bool, field: &str, rule: impl Into<String>) {
-        if !holds {
-            self.list.push(FieldProblem::new(field, rule));
+    pub(crate) fn require(&mut self, condition: bool, field: &str, message: impl Into<String>) {
+        if !condition {
+            self.errors.push(FieldProblem::new(field, message));
         }
     }
 }
 
-fn check_name(spec: &MonitorSpec, found: &mut Problems) {
-    found.unless(is_slug(&spec.name), "name", NAME_RULE);
+fn check_name(spec: &MonitorSpec, problems: &mut Problems) {
+    problems.require(is_slug(&spec.name), "name", NAME_RULE);
     let title = spec.title.as_deref().unwrap_or_default();
-    found.unless(
-        title.chars().count() <= limits::TITLE_CHARS && !title.chars().any(char::is_control),
+    problems.require(
+        title.chars().count() <= limits::MAX_TITLE_CHARS && !title.chars().any(char::is_control),
         "title",
         "must be one line of at most 120 characters",
     );
 }
 
-fn check_times(spec: &MonitorSpec, found: &mut Problems) {
+fn check_interval_and_timeout(spec: &MonitorSpec, problems: &mut Problems) {
     let interval = spec.interval.0;
-    found.unless(interval >= limits::INTERVAL_MIN, "interval", "must be at least 1s");
-    let longest = if spec.kind == Kind::Heartbeat { "366d" } else { "24h" };
-    found.unless(
+    problems.require(interval >= limits::INTERVAL_MIN, "interval", "must be at least 1s");
+    let max_interval = if spec.kind == Kind::Heartbeat { "366d" } else { "24h" };
+    problems.require(
         interval <= spec.kind.longest_interval(),
         "interval",
-        format!("must be at most {longest}"),
+        format!("must be at most {max_interval}"),
     );
 
     if let Some(timeout) = spec.timeout {
-        found.unless(timeout.0 >= limits::TIMEOUT_MIN, "timeout", "must be at least 100ms");
-        found.unless(timeout.0 <= limits::TIMEOUT_MAX, "timeout", "must be at most 60s");
-        found.unless(
+        problems.require(timeout.0 >= limits::TIMEOUT_MIN, "timeout", "must be at least 100ms");
+        problems.require(timeout.0 <= limits::TIMEOUT_MAX, "timeout", "must be at most 60s");
+        problems.require(
             timeout <= spec.interval,
             "timeout",
             format!("must be at most the interval ({})", spec.interval),
@@ -111,118 +111,118 @@ fn check_times(spec: &MonitorSpec, found: &mut Problems) {
     }
 }
 
-fn check_regions(spec: &MonitorSpec, found: &mut Problems) {
+fn check_regions(spec: &MonitorSpec, problems: &mut Problems) {
     let count = spec.regions.len();
-    if !(1..=limits::REGIONS).contains(&count) {
-        return found.unless(false, "regions", "must name 1 to 64 regions, or [\"*\"]");
+    if !(1..=limits::MAX_REGIONS).contains(&count) {
+        return problems.require(false, "regions", "must name 1 to 64 regions, or [\"*\"]");
     }
-    found.unless(
-        !spec.every_region() || count == 1,
+    problems.require(
+        !spec.runs_in_all_regions() || count == 1,
         "regions",
         "must be [\"*\"] alone when it means every region",
     );
 
     for (index, region) in spec.regions.iter().enumerate() {
         let field = format!("regions[{index}]");
-        found.unless(region == "*" || is_slug(region), &field, NAME_RULE);
-        found.unless(!spec.regions[..index].contains(region), &field, "must not repeat");
+        problems.require(region == "*" || is_slug(region), &field, NAME_RULE);
+        problems.require(!spec.regions[..index].contains(region), &field, "must not repeat");
     }
 }
 
-fn check_policy(spec: &MonitorSpec, found: &mut Problems) {
+fn check_policy(spec: &MonitorSpec, problems: &mut Problems) {
     let policy = &spec.policy;
     for (field, streak) in
         [("policy.fail_after", policy.fail_after), ("policy.recover_after", policy.recover_after)]
     {
-        found.unless((1..=limits::STREAK_MAX).contains(&streak), field, "must be 1 to 100");
+        problems.require((1..=limits::STREAK_MAX).contains(&streak), field, "must be 1 to 100");
     }
 
-    if let Some(stale) = policy.stale_after {
-        found.unless(
-            stale.0 >= spec.interval.0 * 2 && stale.0 <= limits::INTERVAL_MAX * 7,
+    if let Some(stale_after) = policy.stale_after {
+        problems.require(
+            stale_after.0 >= spec.interval.0 * 2 && stale_after.0 <= limits::INTERVAL_MAX * 7,
             "policy.stale_after",
             "must be at least two intervals and at most 7d",
         );
     }
-    found.unless(
-        policy.notify_after.is_none_or(|after| after.0 <= limits::INTERVAL_MAX),
+    problems.require(
+        policy.notify_after.is_none_or(|delay| delay.0 <= limits::INTERVAL_MAX),
         "policy.notify_after",
         "must be at most 24h",
     );
-    policy.failure_rate.check(found);
+    policy.failure_rate.check(problems);
 
     let flap = &policy.flap;
-    found.unless(
-        flap.changes == 0 || (2..=limits::FLAP_CHANGES).contains(&flap.changes),
+    problems.require(
+        flap.changes == 0 || (2..=limits::MAX_FLAP_CHANGES).contains(&flap.changes),
         "policy.flap.changes",
         "must be 2 to 32, or 0 for never",
     );
-    found.unless(
-        (limits::FLAP_WITHIN_MIN..=limits::INTERVAL_MAX).contains(&flap.within.0),
+    problems.require(
+        (limits::MIN_FLAP_WINDOW..=limits::INTERVAL_MAX).contains(&flap.within.0),
         "policy.flap.within",
         "must be 1m to 24h",
     );
-    found.unless(
+    problems.require(
         (limits::INTERVAL_MIN..=limits::INTERVAL_MAX).contains(&flap.settle.0),
         "policy.flap.settle",
         "must be 1s to 24h",
     );
 
     if let Quorum::Count(count) = policy.quorum {
-        let named = if spec.every_region() { limits::REGIONS } else { spec.regions.len() };
-        found.unless(
-            count >= 1 && count as usize <= named,
+        let region_count = if spec.runs_in_all_regions() { limits::MAX_REGIONS } else { spec.regions.len() };
+        problems.require(
+            count >= 1 && count as usize <= region_count,
             "policy.quorum",
             "must count at least 1 and at most the regions named",
         );
     }
 }
 
-fn check_runbook(spec: &MonitorSpec, found: &mut Problems) {
+fn check_runbook(spec: &MonitorSpec, problems: &mut Problems) {
     let Some(link) = &spec.runbook else { return };
     let url = url::Url::parse(link).ok().filter(|url| matches!(url.scheme(), "http" | "https"));
-    let fits = link.len() <= limits::TARGET_BYTES && !link.chars().any(char::is_control);
-    found.unless(
-        fits && url.is_some(),
+    let is_valid_text = link.len() <= limits::MAX_TARGET_BYTES && !link.chars().any(char::is_control);
+    problems.require(
+        is_valid_text && url.is_some(),
         "runbook",
         "must be a link, such as https://wiki.example.com/checkout",
     );
 }
 
-fn check_lists(spec: &MonitorSpec, found: &mut Problems) {
-    if spec.notify.len() > limits::LABELS {
-        found.unless(false, "notify", "must be at most 32 channels");
+fn check_lists(spec: &MonitorSpec, problems: &mut Problems) {
+    if spec.notify.len() > limits::MAX_LABELS {
+        problems.require(false, "notify", "must be at most 32 channels");
     } else {
         for (index, channel) in spec.notify.iter().enumerate() {
             let field = format!("notify[{index}]");
-            found.unless(is_slug(channel), &field, NAME_RULE);
-            found.unless(!spec.notify[..index].contains(channel), &field, "must not repeat");
+            problems.require(is_slug(channel), &field, NAME_RULE);
+            problems.require(!spec.notify[..index].contains(channel), &field, "must not repeat");
         }
     }
 
-    if spec.depends_on.len() > limits::PARENTS {
-        found.unless(false, "depends_on", "must be at most 16 monitors");
+    if spec.depends_on.len() > limits::MAX_DEPENDENCIES {
+        problems.require(false, "depends_on", "must be at most 16 monitors");
     } else {
         for (index, parent) in spec.depends_on.iter().enumerate() {
             let field = format!("depends_on[{index}]");
-            found.unless(is_slug(parent), &field, NAME_RULE);
-            found.unless(*parent != spec.name, &field, "must not be the monitor itself");
-            found.unless(!spec.depends_on[..index].contains(parent), &field, "must not repeat");
+            problems.require(is_slug(parent), &field, NAME_RULE);
+            problems.require(*parent != spec.name, &field, "must not be the monitor itself");
+            problems.require(!spec.depends_on[..index].contains(parent), &field, "must not repeat");
         }
     }
 
-    if spec.labels.len() > limits::LABELS {
-        return found.unless(false, "labels", "must be at most 32 labels");
+    if spec.labels.len() > limits::MAX_LABELS {
+        return problems.require(false, "labels", "must be at most 32 labels");
     }
     for (name, value) in &spec.labels {
         let field = format!("labels.{name}");
-        let fits = |text: &str| {
+        let is_valid_text = |text: &str| {
             !text.is_empty()
-                && text.len() <= limits::NAME_BYTES
+                && text.len() <= limits::MAX_NAME_BYTES
                 && !text.chars().any(char::is_control)
         };
-        found.unless(
-            fits(name) && fits(value),
+        problems.require(
+            is_valid_text(name) && is_valid_text(value),
             &field,
             "must have a name and a value of 1 to 63 bytes without control characters",
         );

@@ -4,52 +4,52 @@
 //! of 10,000 monitors in memory.
 
 use super::Problems;
-use crate::limits::{PATTERNS, PATTERNS_BYTES, PATTERNS_COMPILED_BYTES};
+use crate::limits::{MAX_PATTERNS, MAX_TOTAL_PATTERN_BYTES, MAX_TOTAL_COMPILED_PATTERN_BYTES};
 use crate::pattern::Pattern;
 
 /// The resources used by the patterns validated so far.
 #[derive(Default)]
-pub(super) struct Spent {
+pub(super) struct PatternUsage {
     count: usize,
     source_bytes: usize,
     compiled_bytes: usize,
 }
 
-impl Spent {
-    fn is_within(&self) -> bool {
-        self.count <= PATTERNS
-            && self.source_bytes <= PATTERNS_BYTES
-            && self.compiled_bytes <= PATTERNS_COMPILED_BYTES
+impl PatternUsage {
+    fn is_within_budget(&self) -> bool {
+        self.count <= MAX_PATTERNS
+            && self.source_bytes <= MAX_TOTAL_PATTERN_BYTES
+            && self.compiled_bytes <= MAX_TOTAL_COMPILED_PATTERN_BYTES
     }
 }
 
 impl Problems {
     /// Checks that `source` is a valid pattern and fits within the budget.
-    pub(super) fn pattern(&mut self, field: &str, source: &str) {
+    pub(super) fn check_pattern(&mut self, field: &str, source: &str) {
         // The monitor has already been rejected, so don't waste time compiling more patterns.
-        if !self.spent.is_within() {
+        if !self.pattern_usage.is_within_budget() {
             return;
         }
         match Pattern::parse(source) {
-            Ok(pattern) => self.patterns(field, &[&pattern]),
-            Err(rule) => self.unless(false, field, rule.to_string()),
+            Ok(pattern) => self.charge_patterns(field, &[&pattern]),
+            Err(error) => self.require(false, field, error.to_string()),
         }
     }
 
     /// Charges compiled patterns to the budget. Only the first field to exceed it is reported.
-    pub(crate) fn patterns(&mut self, field: &str, patterns: &[&Pattern]) {
-        if !self.spent.is_within() {
+    pub(crate) fn charge_patterns(&mut self, field: &str, patterns: &[&Pattern]) {
+        if !self.pattern_usage.is_within_budget() {
             return;
         }
 
-        let spent = &mut self.spent;
-        spent.count += patterns.len();
-        spent.source_bytes += patterns.iter().map(|p| p.source_bytes()).sum::<usize>();
-        spent.compiled_bytes += patterns.iter().map(|p| p.compiled_bytes()).sum::<usize>();
+        let usage = &mut self.pattern_usage;
+        usage.count += patterns.len();
+        usage.source_bytes += patterns.iter().map(|pattern| pattern.source_bytes()).sum::<usize>();
+        usage.compiled_bytes += patterns.iter().map(|pattern| pattern.compiled_bytes()).sum::<usize>();
 
-        let fits = self.spent.is_within();
-        self.unless(
-            fits,
+        let is_within_budget = self.pattern_usage.is_within_budget();
+        self.require(
+            is_within_budget,
             field,
             "must leave all regular expressions of the monitor within 64, 4096 bytes \
              as written and 1 MiB compiled",

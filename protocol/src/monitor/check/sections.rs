@@ -4,9 +4,9 @@
 use super::Problems;
 use crate::monitor::{Kind, MonitorSpec};
 
-pub(super) fn check(spec: &MonitorSpec, found: &mut Problems) {
+pub(super) fn check(spec: &MonitorSpec, problems: &mut Problems) {
     for kind in Kind::ALL {
-        found.unless(
+        problems.require(
             kind == spec.kind || !(kind.info().has_options)(spec),
             kind.as_str(),
             format!("must be absent unless kind is {}", kind.as_str()),

@@ -5,82 +5,82 @@ use crate::egress::{self, is_tls_host};
 use crate::limits;
 use crate::monitor::{Kind, MonitorSpec, TlsOptions};
 
-pub(super) fn check(spec: &MonitorSpec, found: &mut Problems) {
+pub(super) fn check(spec: &MonitorSpec, problems: &mut Problems) {
     let tls = &spec.tls;
     if *tls == TlsOptions::default() {
         return;
     }
-    if !speaks_tls(spec) {
-        return found.unless(false, "tls", "must be absent where no TLS is spoken");
+    if !uses_tls(spec) {
+        return problems.require(false, "tls", "must be absent where no TLS is spoken");
     }
 
-    check_certificates(tls, found);
-    check_pins(tls, found);
+    check_certificates(tls, problems);
+    check_pins(tls, problems);
     if let Some(name) = &tls.server_name {
-        let host = egress::parse_endpoint(name).ok().filter(|host| host.port.is_none());
-        let fits = host.is_some_and(|host| host.url.host().is_some_and(|h| is_tls_host(&h)));
-        found.unless(
-            name.len() <= limits::HOST_BYTES && fits,
+        let endpoint = egress::parse_endpoint(name).ok().filter(|endpoint| endpoint.port.is_none());
+        let is_valid_host = endpoint.is_some_and(|endpoint| endpoint.url.host().is_some_and(|host| is_tls_host(&host)));
+        problems.require(
+            name.len() <= limits::MAX_HOST_BYTES && is_valid_host,
             "tls.server_name",
             "must be a host name or an address",
         );
     }
-    check_origin(spec, found);
-    check_dialogue(spec, found);
+    check_origin_scoped_options(spec, problems);
+    check_starttls_and_alpn(spec, problems);
 }
 
 /// Returns `true` if the monitor's checks may perform a TLS handshake.
-pub(super) fn speaks_tls(spec: &MonitorSpec) -> bool {
-    (spec.kind.info().speaks_tls)(spec)
+pub(super) fn uses_tls(spec: &MonitorSpec) -> bool {
+    (spec.kind.info().uses_tls)(spec)
 }
 
-fn check_certificates(tls: &TlsOptions, found: &mut Problems) {
+fn check_certificates(tls: &TlsOptions, problems: &mut Problems) {
     for (field, pem) in [("tls.ca", &tls.ca), ("tls.certificate", &tls.certificate)] {
         let Some(pem) = pem else { continue };
-        if pem.len() > limits::PEM_BYTES {
-            found.unless(false, field, "must be at most 65536 bytes");
+        if pem.len() > limits::MAX_PEM_BYTES {
+            problems.require(false, field, "must be at most 65536 bytes");
             continue;
         }
-        let count = pem::labels(pem)
+        let count = pem::block_labels(pem)
             .map(|labels| labels.iter().filter(|label| **label == "CERTIFICATE").count());
-        found.unless(
-            count.is_some_and(|count| (1..=limits::PEM_CERTIFICATES).contains(&count)),
+        problems.require(
+            count.is_some_and(|count| (1..=limits::MAX_PEM_CERTIFICATES).contains(&count)),
             field,
             "must hold 1 to 64 certificates in PEM form",
         );
     }
 
     if let Some(pem) = &tls.key {
-        let keys = ["PRIVATE KEY", "RSA PRIVATE KEY", "EC PRIVATE KEY"];
-        let is_key = pem.len() <= limits::PEM_BYTES
-            && pem::labels(pem).is_some_and(|labels| {
-                labels.iter().filter(|label| keys.contains(label)).count() == 1
+        let key_labels = ["PRIVATE KEY", "RSA PRIVATE KEY", "EC PRIVATE KEY"];
+        let is_valid_key = pem.len() <= limits::MAX_PEM_BYTES
+            && pem::block_labels(pem).is_some_and(|labels| {
+                labels.iter().filter(|label| key_labels.contains(label)).count() == 1
             });
-        found.unless(
-            is_key,
+        problems.require(
+            is_valid_key,
             "tls.key",
             "must be a private key in PEM form, without a password, of at most 65536 bytes",
         );
     }
 
-    found.unless(
+    problems.require(
         tls.key.is_some() || tls.certificate.is_none(),
         "tls.key",
         "must be there when tls.certificate is",
     );
-    found.unless(
+    problems.require(
         tls.certificate.is_some() || tls.key.is_none(),
         "tls.certificate",
         "must be there when tls.key is",
     );
 }
 
-fn check_pins(tls: &TlsOptions, found: &mut Problems) {
-    if tls.pins.len() > limits::PINS {
-        return found.unless(false, "tls.pins", "must be at most 8 fingerprints");
+fn check_pins(tls: &TlsOptions, problems: &mut Problems) {
+    if tls.pins.len() > limits::MAX_PINS {
+        return problems.require(false, "tls.pins", "must be at most 8 fingerprints");
     }
     for (index, pin) in tls.pins.iter().enumerate() {
-        found.unless(
+        problems.require(
             pin.len() == 64 && pin.bytes().all(|b| b.is_ascii_hexdigit()),
             &format!("tls.pins[{index}]"),
             "must be 64 hexadecimal digits (SHA-256)",
@@ -92,32 +92,32 @@ fn check_pins(tls: &TlsOptions, found: &mut Problems) {
 ///
 /// These options apply only to the target's own origin, and any `https://` URL that it redirects to
 /// is a different origin.
-fn check_origin(spec: &MonitorSpec, found: &mut Problems) {
-    if spec.kind != Kind::Http || super::http::speaks_tls(spec) {
+fn check_origin_scoped_options(spec: &MonitorSpec, problems: &mut Problems) {
+    if spec.kind != Kind::Http || super::http::is_https_target(spec) {
         return;
     }
 
     let tls = &spec.tls;
-    for (absent, field) in [
+    for (is_absent, field) in [
         (tls.server_name.is_none(), "tls.server_name"),
         (tls.certificate.is_none(), "tls.certificate"),
         (tls.key.is_none(), "tls.key"),
         (tls.pins.is_empty(), "tls.pins"),
     ] {
-        found.unless(absent, field, "must be absent unless the target is https");
+        problems.require(is_absent, field, "must be absent unless the target is https");
     }
 }
 
-fn check_dialogue(spec: &MonitorSpec, found: &mut Problems) {
+fn check_starttls_and_alpn(spec: &MonitorSpec, problems: &mut Problems) {
     let tls = &spec.tls;
-    let has_dialogue = matches!(spec.kind, Kind::Tcp | Kind::Tls);
-    let only_there = "must be absent unless kind is tcp or tls";
-    found.unless(has_dialogue || tls.starttls.is_none(), "tls.starttls", only_there);
-    found.unless(has_dialogue || tls.alpn.is_empty(), "tls.alpn", only_there);
+    let is_supported_kind = matches!(spec.kind, Kind::Tcp | Kind::Tls);
+    let message = "must be absent unless kind is tcp or tls";
+    problems.require(is_supported_kind || tls.starttls.is_none(), "tls.starttls", message);
+    problems.require(is_supported_kind || tls.alpn.is_empty(), "tls.alpn", message);
 
-    let fits = |name: &String| (1..=limits::ALPN_BYTES).contains(&name.len());
-    found.unless(
-        tls.alpn.len() <= limits::ALPN_PROTOCOLS && tls.alpn.iter().all(fits),
+    let has_valid_length = |name: &String| (1..=limits::MAX_ALPN_BYTES).contains(&name.len());
+    problems.require(
+        tls.alpn.len() <= limits::MAX_ALPN_PROTOCOLS && tls.alpn.iter().all(has_valid_length),
         "tls.alpn",
         "must be at most 8 names of 1 to 255 bytes",
     );

@@ -1,7 +1,7 @@
 //! Request credentials (`http.auth`).
 
 use crate::json::trimmed;
-use crate::placeholders::filled;
+use crate::placeholders::expand_template;
 use serde::{Deserialize, Deserializer, Serialize};
 
 /// The authentication method and credentials for a request.
@@ -24,7 +24,7 @@ pub enum Auth {
 
 impl Auth {
     /// Returns the strings that may contain placeholders for values captured by earlier flow steps.
-    pub fn texts(&self) -> impl Iterator<Item = &str> {
+    pub fn templates(&self) -> impl Iterator<Item = &str> {
         let (first, second) = match self {
             Self::Basic(login) => (Some(&login.username), Some(&login.password)),
             Self::Bearer(token) => (Some(token), None),
@@ -33,18 +33,24 @@ impl Auth {
         first.into_iter().chain(second).map(String::as_str)
     }
 
+#[deprecated(note = "renamed to `templates`")]
+pub fn texts(&self) -> impl Iterator<Item = &str> { self.templates() }
+
     /// Returns a copy with each `{{name}}` in [`Self::templates`] replaced by `lookup(name)`.
     #[must_use]
-    pub fn filled(&self, value: impl Fn(&str) -> String) -> Self {
+    pub fn expand_placeholders(&self, lookup: impl Fn(&str) -> String) -> Self {
         match self {
             Self::Basic(login) => Self::Basic(Basic {
-                username: filled(&login.username, &value),
-                password: filled(&login.password, &value),
+                username: expand_template(&login.username, &lookup),
+                password: expand_template(&login.password, &lookup),
             }),
-            Self::Bearer(token) => Self::Bearer(filled(token, value)),
+            Self::Bearer(token) => Self::Bearer(expand_template(token, lookup)),
             other => other.clone(),
         }
     }
+
+#[deprecated(note = "renamed to `expand_placeholders`")]
+pub fn filled(&self, lookup: impl Fn(&str) -> String) -> Self { self.expand_placeholders(lookup) }
 }
 
 /// A user name and password.
@@ -67,7 +73,7 @@ pub struct Oauth2 {
     pub client_id: String,
     pub client_secret: String,
     /// The scopes to request, as a list or a space-separated string.
-    #[serde(default, deserialize_with = "scopes", skip_serializing_if = "Vec::is_empty")]
+    #[serde(default, deserialize_with = "deserialize_scopes", skip_serializing_if = "Vec::is_empty")]
     pub scopes: Vec<String>,
     /// The API that the token is intended for. Required by some providers.
     #[serde(default, deserialize_with = "trimmed", skip_serializing_if = "Option::is_none")]
@@ -94,7 +100,7 @@ pub struct AwsSigv4 {
     pub service: String,
 }
 
-fn scopes<'de, D: Deserializer<'de>>(deserializer: D) -> Result<Vec<String>, D::Error> {
+fn deserialize_scopes<'de, D: Deserializer<'de>>(deserializer: D) -> Result<Vec<String>, D::Error> {
     #[derive(Deserialize)]
     #[serde(untagged, expecting = "must be a list of scopes")]
     enum Scopes {

@@ -29,14 +29,14 @@ impl Graphql {
     }
 
     /// Returns every string value in the variables, including nested ones.
-    pub(super) fn variable_texts(&self) -> impl Iterator<Item = &str> {
-        let mut open: Vec<&Value> = self.variables.values().collect();
+    pub(super) fn variable_strings(&self) -> impl Iterator<Item = &str> {
+        let mut stack: Vec<&Value> = self.variables.values().collect();
         std::iter::from_fn(move || {
             loop {
-                match open.pop()? {
+                match stack.pop()? {
                     Value::String(text) => return Some(text.as_str()),
-                    Value::Array(items) => open.extend(items),
-                    Value::Object(fields) => open.extend(fields.values()),
+                    Value::Array(items) => stack.extend(items),
+                    Value::Object(fields) => stack.extend(fields.values()),
                     Value::Null | Value::Bool(_) | Value::Number(_) => {}
                 }
             }
@@ -46,15 +46,18 @@ impl Graphql {
 
 impl HttpOptions {
     /// Returns the options with `graphql` expanded into the equivalent method, header and body.
-    pub fn as_sent(&self) -> Cow<'_, Self> {
+    pub fn expand_graphql(&self) -> Cow<'_, Self> {
         let Some(graphql) = &self.graphql else { return Cow::Borrowed(self) };
         let body = Some(graphql.body());
-        let mut sent = Self { method: Method::Post, body, graphql: None, ..self.clone() };
-        if !sent.headers.keys().any(|name| name.eq_ignore_ascii_case("content-type")) {
-            sent.headers.insert("content-type".to_owned(), "application/json".to_owned());
+        let mut expanded = Self { method: Method::Post, body, graphql: None, ..self.clone() };
+        if !expanded.headers.keys().any(|name| name.eq_ignore_ascii_case("content-type")) {
+            expanded.headers.insert("content-type".to_owned(), "application/json".to_owned());
         }
-        Cow::Owned(sent)
+        Cow::Owned(expanded)
     }
+
+#[deprecated(note = "renamed to `expand_graphql`")]
+pub fn as_sent(&self) -> Cow<'_, Self> { self.expand_graphql() }
 }
 
 #[cfg(test)]
@@ -62,7 +65,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn body_is_json_whose_query_has_no_placeholder() {
+    fn body_escapes_placeholder_syntax_in_query() {
         let request = json!({ "query": "{ a(b: \"{{c}}\") }", "variables": { "d": ["{{uuid}}"] } });
         let graphql = Graphql::deserialize(&request).expect("a request");
         assert_eq!(serde_json::from_str::<Value>(&graphql.body()).expect("JSON"), request);

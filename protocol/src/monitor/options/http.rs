@@ -2,7 +2,7 @@
 
 use super::{Auth, Graphql, is_default};
 use crate::json::trimmed;
-use crate::limits::RESPONSE_BODY_BYTES;
+use crate::limits::DEFAULT_BODY_LIMIT;
 use serde::{Deserialize, Serialize};
 use std::collections::BTreeMap;
 
@@ -42,7 +42,7 @@ pub struct HttpOptions {
     pub compression: bool,
     /// Maximum number of decoded body bytes to read. Longer bodies are truncated. Defaults to 1 MiB
     /// and can be up to 16 MiB.
-    #[serde(skip_serializing_if = "is_whole")]
+    #[serde(skip_serializing_if = "is_default_body_limit")]
     pub body_limit: u32,
     /// Treats the response as an endless stream, such as server-sent events. The check finishes as
     /// soon as its expectations are met.
@@ -121,14 +121,14 @@ impl HttpOptions {
     /// Returns the names of all `{{…}}` placeholders in `url`, the headers, the body and the
     /// GraphQL variables.
     pub fn placeholders_in<'a>(&'a self, url: &'a str) -> impl Iterator<Item = &'a str> {
-        let texts = self.headers.values().chain(&self.body).map(String::as_str).chain([url]);
-        let variables = self.graphql.iter().flat_map(|it| it.variable_texts());
-        texts.chain(variables).flat_map(crate::placeholders::names)
+        let templates = self.headers.values().chain(&self.body).map(String::as_str).chain([url]);
+        let variables = self.graphql.iter().flat_map(|graphql| graphql.variable_strings());
+        templates.chain(variables).flat_map(crate::placeholders::names)
     }
 
     /// Returns `true` if `body_limit` is above the default.
     pub fn takes_large_body(&self) -> bool {
-        self.body_limit as usize > RESPONSE_BODY_BYTES
+        self.body_limit as usize > DEFAULT_BODY_LIMIT
     }
 }
 
@@ -146,7 +146,7 @@ impl Default for HttpOptions {
             auth: None,
             proxy: None,
             compression: false,
-            body_limit: RESPONSE_BODY_BYTES as u32,
+            body_limit: DEFAULT_BODY_LIMIT as u32,
             stream: false,
             identify: true,
             node_header: None,
@@ -155,8 +155,8 @@ impl Default for HttpOptions {
     }
 }
 
-fn is_whole(bytes: &u32) -> bool {
-    *bytes as usize == RESPONSE_BODY_BYTES
+fn is_default_body_limit(bytes: &u32) -> bool {
+    *bytes as usize == DEFAULT_BODY_LIMIT
 }
 
 fn is_true(value: &bool) -> bool {

@@ -3,26 +3,26 @@
 
 mod check;
 
-use super::{FactInfo, FactType, ProbeKind, Target};
+use super::{FactInfo, FactType, ProbeKind, TargetFormat};
 use crate::duration::{Span, some_seconds};
 use crate::json::trimmed;
 use crate::monitor::{Auth, Expect, Method, MonitorSpec, StatusRange, is_default, status_ranges};
-use crate::placeholders::{is_built_in, names, pieces};
+use crate::placeholders::{is_built_in, names, split_template};
 use serde::{Deserialize, Serialize};
 use std::collections::BTreeMap;
 use std::time::Duration;
 
 /// Maximum number of steps in a flow.
-pub const STEPS: usize = 20;
+pub const MAX_FLOW_STEPS: usize = 20;
 /// Maximum number of values that one step can capture with `take`.
-pub const TAKEN: usize = 16;
+pub const MAX_CAPTURES_PER_STEP: usize = 16;
 
 pub(super) static PROBE: ProbeKind = ProbeKind {
-    target: Target::Url,
+    target: TargetFormat::Url,
     has_options: |spec| spec.flow != FlowOptions::default(),
-    speaks_tls,
+    uses_tls,
     login: None,
-    check: check::check,
+    validate: check::check,
     facts: &[&PASSED, &TIMES],
     reasons: &[],
 };
@@ -72,7 +72,7 @@ pub struct FlowStep {
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub body: Option<String>,
     /// Accepted status codes, in the same format as `expect.status`.
-    #[serde(default = "usual_status", deserialize_with = "status_ranges")]
+    #[serde(default = "default_status", deserialize_with = "status_ranges")]
     #[cfg_attr(feature = "openapi", schema(value_type = Vec<String>, example = json!(["200-299"])))]
     pub status: Vec<StatusRange>,
     /// Expressions that must all be true for this step's response.
@@ -108,7 +108,7 @@ pub struct StepWarn {
     pub schema: Option<serde_json::Value>,
 }
 
-fn usual_status() -> Vec<StatusRange> {
+fn default_status() -> Vec<StatusRange> {
     Expect::default().status
 }
 
@@ -125,14 +125,14 @@ impl FlowStep {
     /// If `url` consists of exactly one captured value, returns that value's name.
     pub fn link(&self) -> Option<&str> {
         let url = self.url.as_deref()?;
-        let is_whole = pieces(url).map(|(text, _)| text).eq(["", ""]);
-        names(url).next().filter(|name| is_whole && !is_built_in(name))
+        let is_single_placeholder = split_template(url).map(|(text, _)| text).eq(["", ""]);
+        names(url).next().filter(|name| is_single_placeholder && !is_built_in(name))
     }
 
     /// Returns the names of the placeholders in the step's request.
     pub fn placeholders(&self) -> impl Iterator<Item = &str> {
-        let texts = self.headers.values().chain(&self.body).chain(&self.url).chain([&self.path]);
-        texts.map(String::as_str).chain(self.auth.iter().flat_map(Auth::texts)).flat_map(names)
+        let templates = self.headers.values().chain(&self.body).chain(&self.url).chain([&self.path]);
+        templates.map(String::as_str).chain(self.auth.iter().flat_map(Auth::templates)).flat_map(names)
     }
 
     /// Returns the delay between attempts when `until` is set.
@@ -143,23 +143,27 @@ impl FlowStep {
 
 /// Returns the scheme and authority of `url`, without normalising them.
 fn origin(url: &str) -> &str {
-    let host = url.find("://").map_or(0, |at| at + 3);
-    &url[..url[host..].find(['/', '?', '#']).map_or(url.len(), |at| host + at)]
+    let host_start = url.find("://").map_or(0, |index| index + 3);
+    &url[..url[host_start..].find(['/', '?', '#']).map_or(url.len(), |index| host_start + index)]
 }
 
-fn speaks_tls(spec: &MonitorSpec) -> bool {
-    let others = spec.flow.steps.iter().filter_map(|step| step.url.as_ref());
+fn uses_tls(spec: &MonitorSpec) -> bool {
+    let step_urls = spec.flow.steps.iter().filter_map(|step| step.url.as_ref());
     let token_urls = spec.oauth2_clients().map(|client| &client.token_url);
-    let mut urls = others.chain(token_urls).chain([&spec.target]);
+    let mut urls = step_urls.chain(token_urls).chain([&spec.target]);
     urls.any(|url| url.get(..6).is_some_and(|scheme| scheme.eq_ignore_ascii_case("https:")))
 }
+
+// Aliases that keep code written for earlier releases compiling.
+#[doc(hidden)]
+pub use self::{MAX_FLOW_STEPS as STEPS, MAX_CAPTURES_PER_STEP as TAKEN};
 
 #[cfg(test)]
 mod tests {
     use super::*;
 
     #[test]
-    fn origin_ends_before_path_and_query() {
+    fn origin_excludes_path_and_query() {
         assert_eq!(origin("https://a.example:1/x?y"), "https://a.example:1");
         assert_eq!(origin("https://a.example"), "https://a.example");
     }

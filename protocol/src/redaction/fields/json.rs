@@ -1,6 +1,6 @@
 //! Finds secrets in JSON.
 
-use super::span::{Place, Span, in_order, redacted};
+use super::span::{PathHash, Span, sort_and_dedup, redact_spans};
 use super::{names, text};
 use std::ops::Range;
 
@@ -18,75 +18,75 @@ pub fn spans(text: &str) -> Option<Vec<Span>> {
         document.ok()?;
     }
 
-    let mut walk = Walk { text, found: Vec::new() };
-    let (mut at, mut number) = (0, 0);
-    while !text[at..].trim().is_empty() {
-        at = walk.value(at, Place::ROOT.within(&format!("{number}")));
-        number += 1;
+    let mut scanner = JsonScanner { text, spans: Vec::new() };
+    let (mut pos, mut index) = (0, 0);
+    while !text[pos..].trim().is_empty() {
+        pos = scanner.scan_value(pos, PathHash::ROOT.child(&format!("{index}")));
+        index += 1;
     }
-    Some(in_order(walk.found))
+    Some(sort_and_dedup(scanner.spans))
 }
 
 /// Scans text that is known to be valid JSON.
-struct Walk<'a> {
+struct JsonScanner<'a> {
     text: &'a str,
-    found: Vec<Span>,
+    spans: Vec<Span>,
 }
 
-impl Walk<'_> {
+impl JsonScanner<'_> {
     /// Scans the next value at or after `pos`, and returns its end offset.
-    fn value(&mut self, at: usize, place: Place) -> usize {
-        let at = self.space_end(at);
-        match self.text[at..].chars().next() {
-            Some('{') => self.object(at + 1, place),
-            Some('[') => self.list(at + 1, place),
+    fn scan_value(&mut self, pos: usize, path: PathHash) -> usize {
+        let pos = self.skip_whitespace(pos);
+        match self.text[pos..].chars().next() {
+            Some('{') => self.scan_object(pos + 1, path),
+            Some('[') => self.scan_array(pos + 1, path),
             Some('"') => {
-                let end = self.string_end(at);
-                self.string(at + 1..end - 1, place);
+                let end = self.string_end(pos);
+                self.scan_string(pos + 1..end - 1, path);
                 end
             }
             _ => {
-                let rest = &self.text[at..];
-                let ends = |c: char| c.is_whitespace() || ",]}".contains(c);
-                at + rest.find(ends).unwrap_or(rest.len())
+                let rest = &self.text[pos..];
+                let is_delimiter = |c: char| c.is_whitespace() || ",]}".contains(c);
+                pos + rest.find(is_delimiter).unwrap_or(rest.len())
             }
         }
     }
 
     /// Scans a string, which may contain embedded text in another format. Its secrets can only be
     /// restored if the rest of the string is unchanged.
-    fn string(&mut self, range: Range<usize>, place: Place) {
+    fn scan_string(&mut self, range: Range<usize>, path: PathHash) {
         let inner = &self.text[range.clone()];
         let spans = text::spans(inner, 0, true);
         if spans.is_empty() {
             return;
         }
 
-        let place = place.within(&redacted(inner, &spans));
-        for (number, span) in spans.into_iter().enumerate() {
+        let path = path.child(&redact_spans(inner, &spans));
+        for (index, span) in spans.into_iter().enumerate() {
             let range = range.start + span.range.start..range.start + span.range.end;
-            self.found.push(Span::new(range, place.within(&format!("{number}"))));
+            self.spans.push(Span::new(range, path.child(&format!("{index}"))));
         }
     }
 
     /// Scans an array. Elements can be reordered, so they are identified by their redacted text
     /// rather than by index.
-    fn list(&mut self, mut at: usize, place: Place) -> usize {
+    fn scan_array(&mut self, mut pos: usize, path: PathHash) -> usize {
         loop {
-            at = self.space_end(at);
-            match self.text[at..].chars().next() {
-                Some(']') | None => return at + 1,
-                Some(',') => at += 1,
+            pos = self.skip_whitespace(pos);
+            match self.text[pos..].chars().next() {
+                Some(']') | None => return pos + 1,
+                Some(',') => pos += 1,
                 Some(_) => {
-                    let first = self.found.len();
-                    let end = self.value(at, Place::ROOT);
-                    if first < self.found.len() {
-                        let place = place.within(&self.shown(at..end, first));
-                        self.found[first..]
+                    let first_span = self.spans.len();
+                    let end = self.scan_value(pos, PathHash::ROOT);
+                    if first_span < self.spans.len() {
+                        let element_path = path.child(&self.redacted_text(pos..end, first_span));
+                        self.spans[first_span..]
                             .iter_mut()
-                            .for_each(|span| span.place = place.around(span.place));
+                            .for_each(|span| span.place = element_path.join(span.place));
                     }
-                    at = end;
+                    pos = end;
                 }
             }
         }
@@ -94,72 +94,72 @@ impl Walk<'_> {
 
     /// Returns the redacted text of `range`, which must contain every span from index `first_span`
     /// onwards.
-    fn shown(&self, range: Range<usize>, first: usize) -> String {
-        let inner = self.found[first..].iter().map(|span| {
-            let inner = span.range.start - range.start..span.range.end - range.start;
-            Span { range: inner, ..span.clone() }
+    fn redacted_text(&self, range: Range<usize>, first_span: usize) -> String {
+        let relative_spans = self.spans[first_span..].iter().map(|span| {
+            let relative_range = span.range.start - range.start..span.range.end - range.start;
+            Span { range: relative_range, ..span.clone() }
         });
-        redacted(&self.text[range.clone()], &in_order(inner.collect()))
+        redact_spans(&self.text[range.clone()], &sort_and_dedup(relative_spans.collect()))
     }
 
-    fn object(&mut self, mut at: usize, place: Place) -> usize {
+    fn scan_object(&mut self, mut pos: usize, path: PathHash) -> usize {
         // Secrets in GraphQL variables are tied to the query, because the query determines how they
         // are used.
         let (mut query, mut variables) = (None, 0..0);
         // Also detect name-value pairs such as `{"name": "password", "value": "…"}`.
-        let (mut called, mut valued): (Option<String>, _) = (None, None);
+        let (mut pair_name, mut pair_value): (Option<String>, _) = (None, None);
 
         loop {
-            at = self.space_end(at);
-            match self.text[at..].chars().next() {
+            pos = self.skip_whitespace(pos);
+            match self.text[pos..].chars().next() {
                 Some('}') | None => break,
                 Some(',') => {
-                    at += 1;
+                    pos += 1;
                     continue;
                 }
                 Some(_) => {}
             }
 
-            let colon = self.string_end(at);
-            let name: String = serde_json::from_str(&self.text[at..colon]).unwrap_or_default();
-            let start = self.space_end(self.space_end(colon) + 1);
-            let (field, first) = (place.within(&name), self.found.len());
-            at = self.value(start, field);
-            let value = &self.text[start..at];
+            let key_end = self.string_end(pos);
+            let name: String = serde_json::from_str(&self.text[pos..key_end]).unwrap_or_default();
+            let start = self.skip_whitespace(self.skip_whitespace(key_end) + 1);
+            let (field_path, first_span) = (path.child(&name), self.spans.len());
+            pos = self.scan_value(start, field_path);
+            let value = &self.text[start..pos];
 
             match name.to_ascii_lowercase().as_str() {
-                "name" | "key" | "field" => called = called.or(serde_json::from_str(value).ok()),
-                "value" => valued = Some(start..at),
-                "query" => query = Some(start..at),
-                "variables" => variables = first..self.found.len(),
+                "name" | "key" | "field" => pair_name = pair_name.or(serde_json::from_str(value).ok()),
+                "value" => pair_value = Some(start..pos),
+                "query" => query = Some(start..pos),
+                "variables" => variables = first_span..self.spans.len(),
                 _ => {}
             }
-            if names::is_secret(&name) && !is_plain(value) {
-                self.found.push(Span { json: true, ..Span::new(start..at, field) });
+            if names::is_secret(&name) && !is_trivial_value(value) {
+                self.spans.push(Span { json: true, ..Span::new(start..pos, field_path) });
             }
         }
 
         if let Some(query) = query {
-            let place = Place::ROOT.within(&self.text[query]);
-            let variables = self.found[variables].iter_mut();
-            variables.for_each(|span| span.place = place.around(span.place));
+            let query_path = PathHash::ROOT.child(&self.text[query]);
+            let variables = self.spans[variables].iter_mut();
+            variables.for_each(|span| span.place = query_path.join(span.place));
         }
-        if let (Some(name), Some(range)) = (called, valued)
+        if let (Some(name), Some(range)) = (pair_name, pair_value)
             && names::is_secret(&name)
         {
-            self.found.push(Span { json: true, ..Span::new(range, place.within(&name)) });
+            self.spans.push(Span { json: true, ..Span::new(range, path.child(&name)) });
         }
-        at + 1
+        pos + 1
     }
 
-    fn space_end(&self, at: usize) -> usize {
-        self.text.len() - self.text[at..].trim_start().len()
+    fn skip_whitespace(&self, pos: usize) -> usize {
+        self.text.len() - self.text[pos..].trim_start().len()
     }
 
     /// Returns the end offset of the string that starts at `start`.
-    fn string_end(&self, at: usize) -> usize {
+    fn string_end(&self, start: usize) -> usize {
         let mut is_escaped = false;
-        for (index, byte) in self.text.bytes().enumerate().skip(at + 1) {
+        for (index, byte) in self.text.bytes().enumerate().skip(start + 1) {
             match byte {
                 b'"' if !is_escaped => return index + 1,
                 b'\\' => is_escaped = !is_escaped,
@@ -171,7 +171,7 @@ impl Walk<'_> {
 }
 
 /// Returns `true` for empty, null and boolean values, which cannot be secrets.
-fn is_plain(value: &str) -> bool {
+fn is_trivial_value(value: &str) -> bool {
     ["", "\"\"", "null", "true", "false", "{}", "[]"].contains(&value)
 }
 
@@ -180,7 +180,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn a_document_stays_one() {
+    fn redacted_json_remains_valid() {
         for (text, expected) in [
             (r#"{"user":"u","password":"a\"b"}"#, r##"{"user":"u","password":"#"}"##),
             (r#"{"pin": 1234, "token": null}"#, r##"{"pin": "#", "token": null}"##),
@@ -194,16 +194,16 @@ mod tests {
             (r#"{"h": "Bearer abcdefgh"}"#, r##"{"h": "Bearer #"}"##),
             (r#"{"max_tokens": 5, "é": "C:\\Übung"}"#, r#"{"max_tokens": 5, "é": "C:\\Übung"}"#),
         ] {
-            let shown = redacted(text, &spans(text).expect("JSON")).replace("__redacted__", "#");
-            assert_eq!(shown, expected);
-            serde_json::from_str::<serde_json::Value>(&shown).expect("still JSON");
+            let output = redact_spans(text, &spans(text).expect("JSON")).replace("__redacted__", "#");
+            assert_eq!(output, expected);
+            serde_json::from_str::<serde_json::Value>(&output).expect("still JSON");
         }
 
-        let two = "{\"a\": 1}\n{\"password\":\n\"b\"}\n";
-        let shown = redacted(two, &spans(two).expect("two documents"));
-        assert_eq!(shown, "{\"a\": 1}\n{\"password\":\n\"__redacted__\"}\n");
+        let two_documents = "{\"a\": 1}\n{\"password\":\n\"b\"}\n";
+        let output = redact_spans(two_documents, &spans(two_documents).expect("two documents"));
+        assert_eq!(output, "{\"a\": 1}\n{\"password\":\n\"__redacted__\"}\n");
 
-        let deep = "[".repeat(60_000) + &"]".repeat(60_000);
-        assert_eq!(spans(&deep), None);
+        let deeply_nested = "[".repeat(60_000) + &"]".repeat(60_000);
+        assert_eq!(spans(&deeply_nested), None);
     }
 }

@@ -4,60 +4,60 @@ use super::names;
 use std::ops::Range;
 
 /// Maximum length of an element's namespace prefix.
-const PREFIX: usize = 64;
+const MAX_PREFIX_BYTES: usize = 64;
 
 /// If `name` is in an opening tag, such as `<password>`, returns the range of the element's
 /// content.
-pub(super) fn element(text: &str, name: &Range<usize>) -> Option<Range<usize>> {
+pub(super) fn element_content(text: &str, name: &Range<usize>) -> Option<Range<usize>> {
     let before = &text[..name.start];
-    let is_name = |c: char| c.is_ascii_alphanumeric() || "_-.:".contains(c);
-    let prefix = before.len() - before.trim_end_matches(is_name).len();
-    if prefix > PREFIX || !before[..before.len() - prefix].ends_with('<') {
+    let is_name_char = |c: char| c.is_ascii_alphanumeric() || "_-.:".contains(c);
+    let prefix_len = before.len() - before.trim_end_matches(is_name_char).len();
+    if prefix_len > MAX_PREFIX_BYTES || !before[..before.len() - prefix_len].ends_with('<') {
         return None;
     }
 
-    let open = name.end + text[name.end..].find('>')?;
-    if text[name.end..open].ends_with('/') || text[name.end..open].contains('<') {
+    let tag_end = name.end + text[name.end..].find('>')?;
+    if text[name.end..tag_end].ends_with('/') || text[name.end..tag_end].contains('<') {
         return None;
     }
-    let (tag, content) = (&text[name.start - prefix..name.end], &text[open + 1..]);
-    let close = content.find(&format!("</{tag}")).unwrap_or(content.len());
-    Some(open + 1..open + 1 + close)
+    let (tag, content) = (&text[name.start - prefix_len..name.end], &text[tag_end + 1..]);
+    let content_len = content.find(&format!("</{tag}")).unwrap_or(content.len());
+    Some(tag_end + 1..tag_end + 1 + content_len)
 }
 
 /// If `word` is an attribute that declares a sensitive name, such as `name="password"`, returns the
 /// range of the associated value.
-pub(super) fn named(text: &str, word: &Range<usize>) -> Option<Range<usize>> {
-    let is_name =
-        |list: &[&str]| list.iter().any(|one| text[word.clone()].eq_ignore_ascii_case(one));
-    if !is_name(&["name", "key", "field", "id"]) {
+pub(super) fn named_value(text: &str, word: &Range<usize>) -> Option<Range<usize>> {
+    let word_is_one_of =
+        |list: &[&str]| list.iter().any(|candidate| text[word.clone()].eq_ignore_ascii_case(candidate));
+    if !word_is_one_of(&["name", "key", "field", "id"]) {
         return None;
     }
 
     let after = &text[word.end..];
-    let given = after.trim_start_matches(['=', '"', '\'', '>', ' ']);
-    let end = given.find(['"', '\'', '<', '>', ' ', '\r', '\n', ';', '/']).unwrap_or(given.len());
-    if given.len() == after.len() || !names::is_secret(&given[..end]) {
+    let declared_name = after.trim_start_matches(['=', '"', '\'', '>', ' ']);
+    let end = declared_name.find(['"', '\'', '<', '>', ' ', '\r', '\n', ';', '/']).unwrap_or(declared_name.len());
+    if declared_name.len() == after.len() || !names::is_secret(&declared_name[..end]) {
         return None;
     }
 
-    let from = text.len() - given.len() + end;
+    let name_end = text.len() - declared_name.len() + end;
     let before = &text[..word.start];
-    let line = before.rfind('\n').map_or(0, |at| at + 1);
-    if before[line..].contains("form-data") {
-        return part(text, from);
+    let line_start = before.rfind('\n').map_or(0, |index| index + 1);
+    if before[line_start..].contains("form-data") {
+        return multipart_content(text, name_end);
     }
-    let is_tag = before.rfind(['<', '>']).is_some_and(|at| before[at..].starts_with('<'));
-    if is_tag { value(text, from) } else { None }
+    let is_inside_tag = before.rfind(['<', '>']).is_some_and(|index| before[index..].starts_with('<'));
+    if is_inside_tag { tag_value(text, name_end) } else { None }
 }
 
 /// Returns the range of a multipart part's content. `from` is an offset in the part's last header
 /// line.
-fn part(text: &str, from: usize) -> Option<Range<usize>> {
+fn multipart_content(text: &str, from: usize) -> Option<Range<usize>> {
     let head = &text[from..];
-    let blank =
-        ["\r\n\r\n", "\n\n"].into_iter().filter_map(|end| Some(head.find(end)? + end.len()));
-    let start = from + blank.min()?;
+    let header_ends =
+        ["\r\n\r\n", "\n\n"].into_iter().filter_map(|separator| Some(head.find(separator)? + separator.len()));
+    let start = from + header_ends.min()?;
     let content = &text[start..];
     let end = content.find("\n--").unwrap_or(content.len());
     Some(start..start + content[..end].trim_end_matches('\r').len())
@@ -65,16 +65,16 @@ fn part(text: &str, from: usize) -> Option<Range<usize>> {
 
 /// Returns the range of the value after offset `from`. This is a `value` or `content` attribute, a
 /// `<value>` element, or else the element's own text.
-fn value(text: &str, from: usize) -> Option<Range<usize>> {
+fn tag_value(text: &str, from: usize) -> Option<Range<usize>> {
     let tag_end = from + text[from..].find('>')?;
     let tag = &text[from..tag_end];
     let lower = tag.to_ascii_lowercase();
-    let end_of = |name: &&str| Some(lower.find(name)? + name.len());
-    if let Some(end) = ["value", "content="].iter().find_map(end_of) {
-        let given = tag[end..].trim_start_matches(['=', ' ']);
-        let quote = given.chars().next().filter(|c| "\"'".contains(*c))?;
-        let start = tag_end - given.len() + 1;
-        return Some(start..start + given[1..].find(quote)?);
+    let find_attribute_end = |name: &&str| Some(lower.find(name)? + name.len());
+    if let Some(end) = ["value", "content="].iter().find_map(find_attribute_end) {
+        let quoted = tag[end..].trim_start_matches(['=', ' ']);
+        let quote = quoted.chars().next().filter(|c| "\"'".contains(*c))?;
+        let start = tag_end - quoted.len() + 1;
+        return Some(start..start + quoted[1..].find(quote)?);
     }
 
     let content = &text[tag_end + 1..];
@@ -88,11 +88,11 @@ fn value(text: &str, from: usize) -> Option<Range<usize>> {
 
 #[cfg(test)]
 mod tests {
-    use crate::redaction::fields::span::redacted;
+    use crate::redaction::fields::span::redact_spans;
     use crate::redaction::fields::text;
 
     #[test]
-    fn elements_attributes_and_parts() {
+    fn redacts_elements_attributes_and_multipart_fields() {
         for (text, expected) in [
             (
                 "<a><Password x='1'>p&amp;w</Password><b>1</b></a>",
@@ -119,8 +119,8 @@ mod tests {
                 "--b\nX: form-data; name=token\n\n#\n--b--",
             ),
         ] {
-            let shown = redacted(text, &text::spans(text, 0, false)).replace("__redacted__", "#");
-            assert_eq!(shown, expected);
+            let output = redact_spans(text, &text::spans(text, 0, false)).replace("__redacted__", "#");
+            assert_eq!(output, expected);
         }
     }
 }

@@ -1,7 +1,7 @@
 //! Heuristics for recognising field names whose values are secret.
 
 /// Words that mark a field name as sensitive.
-const WORDS: [&str; 32] = [
+const SECRET_WORDS: [&str; 32] = [
     "assertion",
     "auth",
     "authentication",
@@ -36,7 +36,7 @@ const WORDS: [&str; 32] = [
     "xsrf",
 ];
 /// Word suffixes that mark a field name as sensitive, as in `apikey` or `accesstokens`.
-const ENDINGS: [&str; 13] = [
+const SECRET_SUFFIXES: [&str; 13] = [
     "authorization",
     "cookie",
     "credential",
@@ -52,49 +52,49 @@ const ENDINGS: [&str; 13] = [
     "token",
 ];
 /// Word stems that mark a field name as sensitive, as in `passwordhash` or `passwort`.
-const BEGINNINGS: [&str; 2] = ["passw", "secretkey"];
+const SECRET_STEMS: [&str; 2] = ["passw", "secretkey"];
 /// Ordinary English words that happen to end in `key`.
-const NO_KEYS: [&str; 6] = ["donkey", "hockey", "jockey", "monkey", "turkey", "whiskey"];
+const KEY_FALSE_POSITIVES: [&str; 6] = ["donkey", "hockey", "jockey", "monkey", "turkey", "whiskey"];
 /// Final words which indicate metadata about a secret rather than the secret itself, as in
 /// `token_type`.
-const ABOUT: [&str; 19] = [
+const METADATA_SUFFIXES: [&str; 19] = [
     "count", "enabled", "endpoint", "expires", "expiry", "length", "limit", "method", "mode",
     "policy", "rate", "required", "size", "timeout", "ttl", "type", "uri", "url", "version",
 ];
 /// Words that make a following `key` non-sensitive, as in `public_key`.
-const PLAIN_KEYS: [&str; 8] =
+const NON_SECRET_KEY_QUALIFIERS: [&str; 8] =
     ["foreign", "idempotency", "issue", "object", "partition", "primary", "public", "sort"];
 /// Leading words which indicate a quantity rather than a secret, as in `max_tokens`.
-const AMOUNT: [&str; 4] = ["max", "min", "num", "total"];
+const QUANTITY_PREFIXES: [&str; 4] = ["max", "min", "num", "total"];
 
 /// Returns `true` if a header, field or parameter with this name holds a secret.
 pub fn is_secret(name: &str) -> bool {
-    let words = words(&percent_decoded(name));
-    let is_at = |word: Option<&String>, list: &[&str]| {
+    let words = split_words(&percent_decoded(name));
+    let is_qualifier_in = |word: Option<&String>, list: &[&str]| {
         word.is_some_and(|word| words.len() > 1 && list.contains(&word.as_str()))
     };
-    let is_plain_key = words.windows(2).any(|pair| {
-        PLAIN_KEYS.contains(&pair[0].as_str()) && pair[1].trim_end_matches('s') == "key"
+    let is_non_secret_key = words.windows(2).any(|pair| {
+        NON_SECRET_KEY_QUALIFIERS.contains(&pair[0].as_str()) && pair[1].trim_end_matches('s') == "key"
     });
 
-    !is_plain_key
-        && !is_at(words.last(), &ABOUT)
-        && !is_at(words.first(), &AMOUNT)
+    !is_non_secret_key
+        && !is_qualifier_in(words.last(), &METADATA_SUFFIXES)
+        && !is_qualifier_in(words.first(), &QUANTITY_PREFIXES)
         && words.iter().any(|word| is_secret_word(word))
 }
 
 fn is_secret_word(word: &str) -> bool {
     // Ignore trailing digits and plurals, as in `token2` and `apikeys`.
     let word = word.trim_end_matches(|c: char| c.is_ascii_digit());
-    let one = word.strip_suffix('s').unwrap_or(word);
-    WORDS.contains(&word)
-        || ENDINGS.iter().any(|end| one.ends_with(end) || word.ends_with(end))
-            && !NO_KEYS.contains(&one)
-        || BEGINNINGS.iter().any(|begin| word.contains(begin))
+    let singular = word.strip_suffix('s').unwrap_or(word);
+    SECRET_WORDS.contains(&word)
+        || SECRET_SUFFIXES.iter().any(|suffix| singular.ends_with(suffix) || word.ends_with(suffix))
+            && !KEY_FALSE_POSITIVES.contains(&singular)
+        || SECRET_STEMS.iter().any(|stem| word.contains(stem))
 }
 
 /// Splits a name such as `X-Api-Key`, `apiKey` or `user[api_key]` into lower-case words.
-fn words(name: &str) -> Vec<String> {
+fn split_words(name: &str) -> Vec<String> {
     let mut words = vec![String::new()];
     let mut was_lower = false;
     for c in name.chars() {
@@ -132,7 +132,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn names_that_say_so() {
+    fn sensitive_names_are_detected() {
         for name in [
             "Authorization",
             "proxy-authorization",
@@ -176,7 +176,7 @@ mod tests {
     }
 
     #[test]
-    fn other_names_stay_readable() {
+    fn ordinary_names_are_not_sensitive() {
         for name in [
             "",
             "Accept",

@@ -12,63 +12,69 @@ pub struct Span {
     /// Whether the span covers a complete JSON value.
     pub json: bool,
     /// Identifies the secret's field, so that the secret can be restored after the text is edited.
-    pub place: Place,
+    pub place: PathHash,
 }
 
 /// A hash of the field names leading to a secret. Hashing bounds memory use, because a text can
 /// contain thousands of long names.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
-pub struct Place([u8; 32]);
+pub struct PathHash([u8; 32]);
 
-impl Place {
+impl PathHash {
     pub const ROOT: Self = Self([0; 32]);
 
     /// Returns the hash of the path `inner` nested under this path.
-    pub fn around(self, inner: Self) -> Self {
+    pub fn join(self, inner: Self) -> Self {
         let mut hash = Sha256::new();
         hash.update(self.0);
         hash.update(inner.0);
         Self(hash.finalize().into())
     }
 
+#[deprecated(note = "renamed to `join`")]
+pub fn around(self, inner: Self) -> Self { self.join(inner) }
+
     /// Returns the hash of the field `name` under this path.
-    pub fn within(self, name: &str) -> Self {
+    pub fn child(self, name: &str) -> Self {
         let mut hash = Sha256::new();
         hash.update(self.0);
         hash.update(name);
         Self(hash.finalize().into())
     }
+
+#[deprecated(note = "renamed to `child`")]
+pub fn within(self, name: &str) -> Self { self.child(name) }
 }
 
 impl Span {
-    pub fn new(range: Range<usize>, place: Place) -> Self {
+    pub fn new(range: Range<usize>, place: PathHash) -> Self {
         Self { range, json: false, place }
     }
 }
 
 /// Replaces each span in `text` with the redaction marker.
-pub fn redacted(text: &str, spans: &[Span]) -> String {
-    replaced(text, spans, |span| shown(&text[span.range.clone()], span.json))
+pub fn redact_spans(text: &str, spans: &[Span]) -> String {
+    replace_spans(text, spans, |span| quoted_marker(&text[span.range.clone()], span.json))
 }
 
 /// Replaces each span in `text` with the result of `replacement`. The spans must be sorted.
-pub fn replaced(text: &str, spans: &[Span], with: impl Fn(&Span) -> String) -> String {
+pub fn replace_spans(text: &str, spans: &[Span], replacement: impl Fn(&Span) -> String) -> String {
     let mut out = String::with_capacity(text.len());
-    let mut done = 0;
+    let mut cursor = 0;
     for span in spans {
-        out.push_str(&text[done..span.range.start]);
-        out.push_str(&with(span));
-        done = span.range.end;
+        out.push_str(&text[cursor..span.range.start]);
+        out.push_str(&replacement(span));
+        cursor = span.range.end;
     }
-    out + &text[done..]
+    out + &text[cursor..]
 }
 
 /// Returns the marker, quoted in the same way as `secret`. A JSON number, array or object is
 /// replaced with a quoted marker, so that the document stays valid.
-fn shown(secret: &str, json: bool) -> String {
+fn quoted_marker(secret: &str, is_json_value: bool) -> String {
     let backslashes = secret.len() - secret.trim_start_matches('\\').len();
     let is_quoted = secret[backslashes..].starts_with(['"', '\'', '`']);
-    match (is_quoted, json) {
+    match (is_quoted, is_json_value) {
         (true, _) => {
             let quote = &secret[..=backslashes];
             format!("{quote}{MARKER}{quote}")
@@ -79,13 +85,17 @@ fn shown(secret: &str, json: bool) -> String {
 }
 
 /// Sorts `spans` and removes any that overlap an earlier span.
-pub fn in_order(mut spans: Vec<Span>) -> Vec<Span> {
+pub fn sort_and_dedup(mut spans: Vec<Span>) -> Vec<Span> {
     spans.sort_by_key(|span| (span.range.start, usize::MAX - span.range.end));
     let mut end = 0;
     spans.retain(|span| {
-        let is_apart = span.range.start >= end;
+        let is_disjoint = span.range.start >= end;
         end = end.max(span.range.end);
-        is_apart
+        is_disjoint
     });
     spans
 }
+
+// Aliases that keep code written for earlier releases compiling.
+#[doc(hidden)]
+pub use self::{PathHash as Place, redact_spans as redacted, replace_spans as replaced, sort_and_dedup as in_order};

@@ -6,62 +6,62 @@
 
 use super::markup;
 use super::names;
-use super::span::{Place, Span, in_order};
+use super::span::{PathHash, Span, sort_and_dedup};
 use std::ops::Range;
 
 /// Minimum length of a token after `Bearer` or `Basic`.
-const TOKEN: usize = 8;
+const MIN_AUTH_TOKEN_BYTES: usize = 8;
 
 /// Returns the spans of the secrets in `text`, which starts at `offset` in the enclosing text.
 ///
 /// Set `is_json_escaped` if `text` is the content of a JSON string, so that escaped newlines end a
 /// line.
-pub fn spans(text: &str, offset: usize, escaped: bool) -> Vec<Span> {
-    let scan = Scan { text, escaped };
-    let mut found = Vec::new();
-    let mut at = 0;
-    while let Some(word) = scan.word(at) {
-        at = word.end;
-        if let Some(value) = scan.secret(&word).filter(|value| !value.is_empty()) {
-            at = at.max(value.end);
-            found.push(Span::new(offset + value.start..offset + value.end, Place::ROOT));
+pub fn spans(text: &str, offset: usize, is_json_escaped: bool) -> Vec<Span> {
+    let scanner = TextScanner { text, is_json_escaped };
+    let mut secrets = Vec::new();
+    let mut pos = 0;
+    while let Some(word) = scanner.next_word(pos) {
+        pos = word.end;
+        if let Some(value) = scanner.secret_after(&word).filter(|value| !value.is_empty()) {
+            pos = pos.max(value.end);
+            secrets.push(Span::new(offset + value.start..offset + value.end, PathHash::ROOT));
         }
     }
-    in_order(found)
+    sort_and_dedup(secrets)
 }
 
-struct Scan<'a> {
+struct TextScanner<'a> {
     text: &'a str,
-    escaped: bool,
+    is_json_escaped: bool,
 }
 
-impl Scan<'_> {
+impl TextScanner<'_> {
     /// Returns the range of the next word, which consists of letters, digits and the punctuation
     /// allowed in names.
-    fn word(&self, from: usize) -> Option<Range<usize>> {
-        let joins = |c: char| c.is_alphanumeric() || "_-.%".contains(c);
-        let start = from + self.text[from..].find(joins)?;
+    fn next_word(&self, from: usize) -> Option<Range<usize>> {
+        let is_word_char = |c: char| c.is_alphanumeric() || "_-.%".contains(c);
+        let start = from + self.text[from..].find(is_word_char)?;
         let rest = &self.text[start..];
-        let end = start + rest.find(|c| !joins(c)).unwrap_or(rest.len());
+        let end = start + rest.find(|c| !is_word_char(c)).unwrap_or(rest.len());
         // Exclude the letter of a preceding escape sequence, such as `\t`, from the word.
         let is_escape =
-            self.escaped && self.text[..start].ends_with('\\') && rest.starts_with(['n', 'r', 't']);
+            self.is_json_escaped && self.text[..start].ends_with('\\') && rest.starts_with(['n', 'r', 't']);
         Some(start + usize::from(is_escape)..end)
     }
 
     /// Returns the range of the secret introduced by `word`, if any.
-    fn secret(&self, word: &Range<usize>) -> Option<Range<usize>> {
+    fn secret_after(&self, word: &Range<usize>) -> Option<Range<usize>> {
         let (name, after) = (&self.text[word.clone()], &self.text[word.end..]);
         if after.starts_with("://") {
-            return self.password(word.end + 3);
+            return self.url_password(word.end + 3);
         }
         if ["bearer", "basic", "token"].contains(&name.to_ascii_lowercase().as_str()) {
-            let token = self.token(word.end);
+            let token = self.auth_token(word.end);
             if token.is_some() {
                 return token;
             }
         }
-        if let Some(value) = markup::named(self.text, word) {
+        if let Some(value) = markup::named_value(self.text, word) {
             return Some(value);
         }
 
@@ -69,94 +69,94 @@ impl Scan<'_> {
         if !names::is_secret(name) || self.text[..word.start].ends_with('$') {
             return None;
         }
-        markup::element(self.text, word).or_else(|| self.value(word))
+        markup::element_content(self.text, word).or_else(|| self.assigned_value(word))
     }
 
     /// Returns the range of the password in `user:password@host`.
-    fn password(&self, start: usize) -> Option<Range<usize>> {
+    fn url_password(&self, start: usize) -> Option<Range<usize>> {
         let rest = &self.text[start..];
-        let ends = |c: char| c.is_whitespace() || "/?#\"'<>\\".contains(c);
-        let authority = &rest[..rest.find(ends).unwrap_or(rest.len())];
-        let (user, _) = authority.rsplit_once('@')?;
-        let colon = user.find(':')?;
-        Some(start + colon + 1..start + user.len())
+        let is_delimiter = |c: char| c.is_whitespace() || "/?#\"'<>\\".contains(c);
+        let authority = &rest[..rest.find(is_delimiter).unwrap_or(rest.len())];
+        let (userinfo, _) = authority.rsplit_once('@')?;
+        let colon = userinfo.find(':')?;
+        Some(start + colon + 1..start + userinfo.len())
     }
 
     /// Returns the range of the token in `Bearer …` or `Basic …`.
-    fn token(&self, end: usize) -> Option<Range<usize>> {
-        let rest = self.text[end..].strip_prefix(' ')?;
-        let joins = |c: char| c.is_ascii_alphanumeric() || "-._~+/=".contains(c);
-        let token = &rest[..rest.find(|c| !joins(c)).unwrap_or(rest.len())];
-        (token.len() >= TOKEN).then(|| end + 1..end + 1 + token.len())
+    fn auth_token(&self, scheme_end: usize) -> Option<Range<usize>> {
+        let rest = self.text[scheme_end..].strip_prefix(' ')?;
+        let is_token_char = |c: char| c.is_ascii_alphanumeric() || "-._~+/=".contains(c);
+        let token = &rest[..rest.find(|c| !is_token_char(c)).unwrap_or(rest.len())];
+        (token.len() >= MIN_AUTH_TOKEN_BYTES).then(|| scheme_end + 1..scheme_end + 1 + token.len())
     }
 
     /// Returns the range of the value after `name: ` or `name=`.
-    fn value(&self, word: &Range<usize>) -> Option<Range<usize>> {
-        let closing = ['\\', '"', '\'', '`', ']', ' ', '\t'];
-        let after = self.text[word.end..].trim_start_matches(closing);
-        let sign = after.chars().next().filter(|sign| "=:".contains(*sign))?;
+    fn assigned_value(&self, word: &Range<usize>) -> Option<Range<usize>> {
+        let closing_chars = ['\\', '"', '\'', '`', ']', ' ', '\t'];
+        let after = self.text[word.end..].trim_start_matches(closing_chars);
+        let separator = after.chars().next().filter(|separator| "=:".contains(*separator))?;
         let after = after[1..].strip_prefix('>').unwrap_or(&after[1..]);
         let value = after.trim_start_matches([' ', '\t']);
         let from = self.text.len() - value.len();
-        if self.is_variable(value) {
+        if self.is_graphql_variable(value) {
             return None;
         }
-        if let Some(to) = self.quoted(from) {
+        if let Some(to) = self.quoted_value_end(from) {
             return Some(from..to);
         }
 
-        let ends_pair = sign == '=' && value.len() == after.len();
-        let to = self.line_end(from, ends_pair);
+        let stop_at_ampersand = separator == '=' && value.len() == after.len();
+        let to = self.line_end(from, stop_at_ampersand);
         let mut line = self.text[from..to].trim_end();
 
         // Inside brackets, as in `{ user: me, key: x }` or `orders(key: x)`, the value ends at the
         // next delimiter rather than at the end of the line.
-        let before = self.text[..word.start].rfind(['\n', '{', '(']);
-        if before.is_some_and(|at| !self.text[at..].starts_with('\n')) {
+        let opener = self.text[..word.start].rfind(['\n', '{', '(']);
+        if opener.is_some_and(|index| !self.text[index..].starts_with('\n')) {
             line = &line[..line.find([',', ')', '}']).unwrap_or(line.len())];
         }
-        if sign == ':' && (line.is_empty() || line.starts_with(['|', '>'])) {
-            return Some(from..self.block_end(word.start, to));
+        if separator == ':' && (line.is_empty() || line.starts_with(['|', '>'])) {
+            return Some(from..self.yaml_block_end(word.start, to));
         }
         Some(from..from + line.len())
     }
 
     /// Returns `true` if `value` refers to a declared GraphQL variable, such as `$key` with
     /// `$key: ID`.
-    fn is_variable(&self, value: &str) -> bool {
+    fn is_graphql_variable(&self, value: &str) -> bool {
         let Some(name) = value.strip_prefix('$') else { return false };
         let end = name.find(|c: char| !c.is_alphanumeric() && c != '_').unwrap_or(name.len());
         end > 0 && self.text.contains(&format!("{}:", &value[..=end]))
     }
 
     /// If a quoted value starts at `from`, returns the offset just past its closing quote.
-    fn quoted(&self, from: usize) -> Option<usize> {
+    fn quoted_value_end(&self, from: usize) -> Option<usize> {
         let value = &self.text[from..];
         let backslashes = value.len() - value.trim_start_matches('\\').len();
         let quote = value[backslashes..].chars().next().filter(|c| "\"'`".contains(*c))?;
 
-        let mut at = backslashes + 1;
+        let mut pos = backslashes + 1;
         loop {
-            let found = at + value[at..].find(quote)?;
-            let before = &value[..found];
+            let quote_pos = pos + value[pos..].find(quote)?;
+            let before = &value[..quote_pos];
             let escapes = before.len() - before.trim_end_matches('\\').len();
             // A quote with more backslashes than the opening quote belongs to a nested string.
             if escapes == backslashes || backslashes == 0 && escapes.is_multiple_of(2) {
-                return Some(from + found + 1);
+                return Some(from + quote_pos + 1);
             }
-            at = found + 1;
+            pos = quote_pos + 1;
         }
     }
 
     /// Returns the end of the line that contains `from`, or of the key-value pair if
     /// `stop_at_ampersand` is set.
-    fn line_end(&self, from: usize, ends_pair: bool) -> usize {
+    fn line_end(&self, from: usize, stop_at_ampersand: bool) -> usize {
         let mut chars = self.text[from..].char_indices();
-        while let Some((at, c)) = chars.next() {
-            let is_end = "\n\r".contains(c) || ends_pair && c == '&';
-            let is_escape = self.escaped && c == '\\';
+        while let Some((offset, c)) = chars.next() {
+            let is_end = "\n\r".contains(c) || stop_at_ampersand && c == '&';
+            let is_escape = self.is_json_escaped && c == '\\';
             if is_end || is_escape && chars.next().is_some_and(|(_, c)| "nr".contains(c)) {
-                return from + at;
+                return from + offset;
             }
         }
         self.text.len()
@@ -165,22 +165,22 @@ impl Scan<'_> {
     /// Returns the end of the YAML block whose key is at `start`. The block consists of the lines
     /// after `line_end` that are indented further than the key, or are list items at the same
     /// level.
-    fn block_end(&self, start: usize, line_end: usize) -> usize {
+    fn yaml_block_end(&self, start: usize, line_end: usize) -> usize {
         let indent = |line: &str| line.len() - line.trim_start_matches([' ', '\t']).len();
-        let own = self.text[..start].rfind('\n').map_or(0, |at| at + 1);
-        let own = indent(&self.text[own..]);
+        let line_start = self.text[..start].rfind('\n').map_or(0, |index| index + 1);
+        let key_indent = indent(&self.text[line_start..]);
 
-        let (mut at, mut end) = (line_end, line_end);
-        for (number, line) in self.text[line_end..].split_inclusive('\n').enumerate() {
+        let (mut pos, mut end) = (line_end, line_end);
+        for (index, line) in self.text[line_end..].split_inclusive('\n').enumerate() {
             let text = line.trim();
-            let is_item = indent(line) == own && text.starts_with("- ");
-            if number > 0 && !text.is_empty() {
-                if indent(line) <= own && !is_item {
+            let is_item = indent(line) == key_indent && text.starts_with("- ");
+            if index > 0 && !text.is_empty() {
+                if indent(line) <= key_indent && !is_item {
                     break;
                 }
-                end = at + line.trim_end().len();
+                end = pos + line.trim_end().len();
             }
-            at += line.len();
+            pos += line.len();
         }
         end
     }
@@ -189,14 +189,14 @@ impl Scan<'_> {
 #[cfg(test)]
 mod tests {
     use super::*;
-    use crate::redaction::fields::span::redacted;
+    use crate::redaction::fields::span::redact_spans;
 
-    fn shown(text: &str) -> String {
-        redacted(text, &spans(text, 0, false)).replace("__redacted__", "#")
+    fn redact(text: &str) -> String {
+        redact_spans(text, &spans(text, 0, false)).replace("__redacted__", "#")
     }
 
     #[test]
-    fn values_end_where_their_language_says() {
+    fn value_boundaries_follow_format_syntax() {
         for (text, expected) in [
             (
                 "login:\n  user: me\n  password: a b, c\n  x: 1\n",
@@ -226,14 +226,14 @@ mod tests {
             ("password=", "password="),
             ("\u{dc}bung: \u{df}", "\u{dc}bung: \u{df}"),
         ] {
-            assert_eq!(shown(text), expected);
+            assert_eq!(redact(text), expected);
         }
     }
 
     #[test]
-    fn within_a_json_string() {
+    fn redacts_secrets_inside_escaped_json_string() {
         let text = r#"a\npin: 1\\n2\nx: 1 \"token\": \"b\", \Übung"#;
-        let text = redacted(text, &spans(text, 0, true)).replace("__redacted__", "#");
+        let text = redact_spans(text, &spans(text, 0, true)).replace("__redacted__", "#");
         assert_eq!(text, r##"a\npin: #\nx: 1 \"token\": \"#\", \Übung"##);
     }
 }

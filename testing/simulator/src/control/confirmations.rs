@@ -97,7 +97,7 @@ fn budget(
     let recent =
         db.confirmations.iter().rev().take_while(|(_, row)| row.asked_at > now - WINDOW_MS);
     let recent = recent.map(|(_, row)| {
-        let host = cast.monitors[row.monitor].spec.asked_host();
+        let host = cast.monitors[row.monitor].spec.connection_host();
         (row.origin.map_or(RECHECK_ORIGIN, |agent| &cast.agents[agent].name).to_owned(), host, 1)
     });
     let newest = monitors.iter().filter_map(|monitor| {

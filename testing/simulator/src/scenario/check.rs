@@ -125,7 +125,7 @@ impl<'a> Names<'a> {
         let parents = spec.depends_on.iter();
         problems.unless_known(parents, &self.monitors, &format!("{place}.depends_on"));
 
-        let seats = if spec.every_region() { self.regions.len() } else { spec.regions.len() };
+        let seats = if spec.runs_in_all_regions() { self.regions.len() } else { spec.regions.len() };
         let fits = match spec.policy.quorum {
             Quorum::Count(count) => count as usize <= seats,
             _ => true,

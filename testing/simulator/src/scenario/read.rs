@@ -164,7 +164,7 @@ fn one(
     let json = Value::from(entry).to_string();
     let spec = MonitorSpec::from_json(json.as_bytes())
         .map_err(|problems| problems.into_iter().map(with_world_words).collect::<Vec<_>>())?;
-    let host = spec.asked_host();
+    let host = spec.connection_host();
     let address = address.unwrap_or_else(|| address_of(&host));
     let certificate = certificate.unwrap_or_else(|| format!("of-{host}"));
     Ok(Monitor { spec, host, address, certificate, entry: place })

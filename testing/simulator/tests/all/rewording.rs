@@ -46,7 +46,7 @@ fn spec() -> MonitorSpec {
 
 fn failure_for_response(status: u16, body: &str) -> FailureMessage {
     let judge = Judge::new(&spec()).unwrap();
-    let observation = Observation::bare(Outcome::Ok, None, "");
+    let observation = Observation::new(Outcome::Ok, None, "");
     let answer = Answer { body: body.as_bytes(), ..Answer::default() };
     let failure = judge
         .judge_status(status)
@@ -74,7 +74,7 @@ fn reword(message: &FailureMessage) -> FailureMessage {
 
 /// Redacts and encodes a failure as the agent does.
 fn result_row(reason: Reason, message: FailureMessage, sample: &'static str) -> ResultRow {
-    let mut observation = Observation::bare(Outcome::Fail, Some(reason), "");
+    let mut observation = Observation::new(Outcome::Fail, Some(reason), "");
     observation.set_message(message);
     Secrets::new(&spec()).hide(&mut observation, &[]);
 

@@ -77,7 +77,7 @@ impl SshProbe {
         let Some(first) = unknown.filter(|first| !self.rests(first)) else { return judged };
 
         for key_type in &first.key_types[1..] {
-            let mut other = Observation::bare(Outcome::Ok, None, "");
+            let mut other = Observation::new(Outcome::Ok, None, "");
             let (judged, unknown) = self.connect(context, &[key_type], deadline, &mut other).await;
             if unknown.is_none() {
                 (*seen, *self.last()) = (other, LastSearch::Found(key_type));

@@ -27,7 +27,7 @@ use ::http::{HeaderMap, Request};
 use bytes::Bytes;
 use h2::client::{Builder, Connection, SendRequest};
 use h2::{Reason, RecvStream};
-use hyperverge_protocol::limits::RESPONSE_BODY_BYTES;
+use hyperverge_protocol::limits::DEFAULT_BODY_LIMIT;
 use std::sync::Arc;
 use std::time::{Duration, Instant};
 use tokio::io::BufWriter;
@@ -188,7 +188,7 @@ fn builder() -> Builder {
 
 /// Grows the flow control windows to fit a full body, so that the agent never stalls the transfer.
 fn widen(connection: &mut Connection<BufWriter<Metered>, Bytes>) {
-    let window = u32::try_from(RESPONSE_BODY_BYTES).unwrap_or(u32::MAX);
+    let window = u32::try_from(DEFAULT_BODY_LIMIT).unwrap_or(u32::MAX);
     connection.set_target_window_size(window);
     // This fails only if an earlier settings change is unacknowledged, in which case the window
     // still grows as data is read.

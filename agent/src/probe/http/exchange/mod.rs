@@ -26,7 +26,7 @@ use ::http::{HeaderMap, Method, Request, StatusCode, Version};
 use bytes::Bytes;
 use fault::Fault;
 use hyperverge_agent_core::judge::BodyReader;
-use hyperverge_protocol::limits::SAMPLE_BYTES;
+use hyperverge_protocol::limits::MAX_SAMPLE_BYTES;
 use std::time::Duration;
 
 /// A connection that carries at most one request.
@@ -123,7 +123,7 @@ impl<'a> Exchange<'a> {
         share: &mut Share<'_>,
         deadline: &mut Deadline<'_>,
     ) -> Vec<u8> {
-        let mut intake = Intake::new(headers, BodyReader::sampling(), SAMPLE_BYTES);
+        let mut intake = Intake::new(headers, BodyReader::sampling(), MAX_SAMPLE_BYTES);
         let read = self.read(&mut intake, share, deadline);
         // Use whatever has been received, even if the read fails or times out.
         drop(tokio::time::timeout(limits::SAMPLE_PATIENCE, read).await);

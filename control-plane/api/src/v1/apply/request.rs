@@ -14,7 +14,7 @@ use crate::weight::{self, BYTE_ORDER_MARK};
 use bytes::Bytes;
 use hyperverge_control_base::settings::LimitsSettings;
 use hyperverge_control_core::notification::limits::SUPPRESSION_TEXT_CHARS;
-use hyperverge_protocol::limits::PARENTS;
+use hyperverge_protocol::limits::MAX_DEPENDENCIES;
 use serde::Deserialize;
 use serde::de::{Deserializer, Error, SeqAccess, Visitor};
 use serde_json::value::RawValue;
@@ -133,7 +133,7 @@ impl Resource {
 
         let parents = fields.get("depends_on").map(|list| serde_json::from_str(list.get()));
         let parents: Vec<&RawValue> = parents.and_then(Result::ok).unwrap_or_default();
-        let depends_on = parents.into_iter().filter_map(parse_truncated).take(PARENTS).collect();
+        let depends_on = parents.into_iter().filter_map(parse_truncated).take(MAX_DEPENDENCIES).collect();
         let kind = Kind::written(&truncated_field("kind"))
             .map_or_else(|| truncated_field("kind"), |kind| kind.as_ref().to_owned());
 

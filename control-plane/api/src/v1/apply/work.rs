@@ -13,7 +13,7 @@ use crate::v1::monitors::unknown_parent;
 use crate::v1::secrets::pass_on;
 use hyperverge_control_core::ids::SecretId;
 use hyperverge_control_store::Tx;
-use hyperverge_protocol::limits::PARENTS;
+use hyperverge_protocol::limits::MAX_DEPENDENCIES;
 use hyperverge_protocol::problem::FieldProblem;
 use std::collections::BTreeSet;
 use strum::VariantArray;
@@ -83,7 +83,7 @@ pub(super) async fn all(
 
 /// Rewrites "unknown parent" errors where the parent is in the request but could not be created.
 fn explain_parents(errors: &mut [FieldProblem], resource: &Resource, all: &[Resource]) {
-    for (index, parent) in resource.depends_on.iter().enumerate().take(PARENTS) {
+    for (index, parent) in resource.depends_on.iter().enumerate().take(MAX_DEPENDENCIES) {
         let unknown = unknown_parent(index);
         if let Some(error) = errors.iter_mut().find(|error| **error == unknown)
             && all.iter().any(|other| other.name == *parent && other.kind == resource.kind)

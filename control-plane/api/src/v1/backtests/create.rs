@@ -14,7 +14,7 @@ use hyperverge_control_core::ids::{MonitorId, OrganisationId};
 use hyperverge_control_core::time::{TimeDelta, Timestamp};
 use hyperverge_control_services::backtest::{BacktestError, backtest};
 use hyperverge_control_store::{Tx, history, monitors};
-use hyperverge_protocol::json::{Draft, joined};
+use hyperverge_protocol::json::{Draft, merge_problems};
 use hyperverge_protocol::monitor::{Kind, MonitorSpec};
 use hyperverge_protocol::names::to_slug;
 use hyperverge_protocol::problem::FieldProblem;
@@ -42,7 +42,7 @@ pub(super) async fn create(
     let Some((monitor_id, present)) = find(&mut tx, organisation, &wanted.monitor, now).await?
     else {
         broken.push(FieldProblem::new("monitor", "must be the id or the name of a monitor"));
-        return Err(Problem::invalid(joined(problems, broken)));
+        return Err(Problem::invalid(merge_problems(problems, broken)));
     };
     if present.kind == Kind::Heartbeat {
         return Err(Problem::field("monitor", "must not be a job, because no region checks it"));
@@ -51,7 +51,7 @@ pub(super) async fn create(
     let proposed = propose(&present, wanted)?;
     broken.extend(proposed.problems);
     broken.extend(unknown_regions(&mut tx, organisation, &proposed.value).await?);
-    let problems = joined(problems, broken);
+    let problems = merge_problems(problems, broken);
     if !problems.is_empty() {
         return Err(Problem::invalid(problems));
     }

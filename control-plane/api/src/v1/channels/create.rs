@@ -18,7 +18,7 @@ use hyperverge_control_core::notification::{
 use hyperverge_control_services::notify::renew_keys;
 use hyperverge_control_store::Tx;
 use hyperverge_control_store::channels::{self, Channel, DISABLED_BY_HAND, Signing};
-use hyperverge_protocol::json::{Draft, joined};
+use hyperverge_protocol::json::{Draft, merge_problems};
 use hyperverge_protocol::problem::FieldProblem;
 use serde::Serialize;
 
@@ -125,7 +125,7 @@ fn judge(new: types::NewChannel, problems: Vec<FieldProblem>) -> Result<ChannelC
     };
     let config = config.map_err(|more| broken.extend(more));
 
-    let problems = joined(problems, broken);
+    let problems = merge_problems(problems, broken);
     match config {
         Ok(config) if problems.is_empty() => Ok(config),
         _ => Err(Problem::invalid(problems)),

@@ -23,7 +23,7 @@ use hyperverge_control_store::audit::{self, Act, Changes};
 use hyperverge_control_store::channel_secrets::whole_config;
 use hyperverge_control_store::channels::{self, Channel, DISABLED_BY_HAND};
 use hyperverge_protocol::duration::Span;
-use hyperverge_protocol::json::{Draft, joined};
+use hyperverge_protocol::json::{Draft, merge_problems};
 use hyperverge_protocol::names::slugs;
 use hyperverge_protocol::problem::FieldProblem;
 use serde::Deserialize;
@@ -171,7 +171,7 @@ async fn apply(
     channel.time_zone = change.time_zone.unwrap_or(channel.time_zone);
     problems.extend(time_problems(channel.remind_every, channel.time_zone.as_deref()));
 
-    let problems = joined(known, problems);
+    let problems = merge_problems(known, problems);
     if !problems.is_empty() {
         return Err(Problem::invalid(problems));
     }

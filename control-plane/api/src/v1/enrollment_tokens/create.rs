@@ -34,7 +34,7 @@ pub(super) async fn create(
     let wanted: Draft<types::NewEnrollmentToken> = body.draft()?;
     let life = wanted.value.expires_in.map_or(limits::ENROLLMENT_TOKEN_DEFAULT, |span| span.0);
     let broken = judge(&wanted.value, life);
-    let wanted = wanted.judge(broken).map_err(Problem::invalid)?;
+    let wanted = wanted.into_result(broken).map_err(Problem::invalid)?;
 
     let settings = api.shared.settings();
     let installer = Installer::of(&api).await;

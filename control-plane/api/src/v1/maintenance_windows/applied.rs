@@ -40,7 +40,7 @@ impl Applied for MaintenanceWindows {
     ) -> Result<Put, Problem> {
         let new =
             body.copied(&returned::MAINTENANCE_WINDOW)?.map(types::NewMaintenanceWindow::into);
-        let new: New = new.judge(Vec::new()).map_err(Problem::invalid)?;
+        let new: New = new.into_result(Vec::new()).map_err(Problem::invalid)?;
         let (name, now) = (new.text.trim().to_owned(), tx.now().await?);
 
         let present = MAINTENANCE_WINDOWS.lock_some(tx, caller.organisation, present).await?;

@@ -29,7 +29,7 @@ pub(super) async fn replace(
     body: JsonBody,
 ) -> Result<Response, Problem> {
     let (seen, new) = body.returned::<NewMaintenanceWindow>(&returned::MAINTENANCE_WINDOW, id)?;
-    let new = New::from(new.judge(Vec::new()).map_err(Problem::invalid)?);
+    let new = New::from(new.into_result(Vec::new()).map_err(Problem::invalid)?);
     let mut tx = api.shared.store.begin().await?;
     let row = resource::lock::<MaintenanceWindow>(&mut tx, caller, id, &preconditions).await?;
     seen.require(row.revision)?;

@@ -57,7 +57,7 @@ pub(super) async fn check(
         revision: monitor.revision,
         region_id: RegionId::nil(),
         agent_id: String::new(),
-        host: monitor.spec.asked_host(),
+        host: monitor.spec.connection_host(),
         failures: 1,
         asked_at: now,
         expires_at: now + millis(wait),

@@ -44,7 +44,7 @@ use hyperverge_control_core::secrets::named::check_monitor;
 use hyperverge_control_core::secrets::restore;
 use hyperverge_control_store::StoreError;
 use hyperverge_control_store::monitors::Monitor;
-use hyperverge_protocol::json::{Draft, joined};
+use hyperverge_protocol::json::{Draft, merge_problems};
 use hyperverge_protocol::monitor::MonitorSpec;
 use utoipa_axum::router::OpenApiRouter;
 use utoipa_axum::routes;
@@ -116,10 +116,10 @@ fn judge(draft: Draft<MonitorSpec>, stored: Option<&MonitorSpec>) -> Draft<Monit
     let Draft { value: spec, problems } = draft;
     let (value, problems) = match restore(spec.clone(), stored) {
         Ok(whole) => (whole, problems),
-        Err(broken) => (spec, joined(problems, broken)),
+        Err(broken) => (spec, merge_problems(problems, broken)),
     };
     let problems = check_monitor(&value, stored, problems);
-    let problems = joined(problems, feasible::problems(&value, stored));
+    let problems = merge_problems(problems, feasible::problems(&value, stored));
     Draft { problems, value }
 }
 

@@ -9,7 +9,7 @@ use axum::extract::State;
 use axum::response::Response;
 use hyperverge_api_types as types;
 use hyperverge_control_core::ids::MonitorId;
-use hyperverge_protocol::json::{Draft, joined};
+use hyperverge_protocol::json::{Draft, merge_problems};
 use hyperverge_protocol::monitor::MonitorSpec;
 use serde_json::{Map, Value};
 
@@ -30,7 +30,7 @@ pub(super) async fn patch(
     let Draft { value: patch, problems } = patch;
     replace(&api, caller, id, (&preconditions, seen), |present| {
         let mut draft = patched(present, patch)?;
-        draft.problems = joined(problems, draft.problems);
+        draft.problems = merge_problems(problems, draft.problems);
         Ok(draft)
     })
     .await

@@ -6,10 +6,10 @@ use hyperverge_control_base::telemetry;
 use hyperverge_control_core::ids::{OrganisationId, TrialId};
 use hyperverge_control_store::trials::previews;
 use hyperverge_logging::warn;
-use hyperverge_protocol::limits::PREVIEW_BYTES;
-use hyperverge_protocol::outcome::{AnswerHeader, Outcome};
-use hyperverge_protocol::probes::flow::STEPS;
-use hyperverge_protocol::redaction::redact_answer;
+use hyperverge_protocol::limits::MAX_PREVIEW_BYTES;
+use hyperverge_protocol::outcome::{ResponseHeader, Outcome};
+use hyperverge_protocol::probes::flow::MAX_FLOW_STEPS;
+use hyperverge_protocol::redaction::redact_response;
 use hyperverge_protocol::wire;
 use serde::Deserialize;
 
@@ -41,7 +41,7 @@ impl PreviewReader {
     ) -> Result<(), Problem> {
         for item in &mut check.items {
             let is_shown = self.shows_bodies || item.outcome.is(Outcome::Fail);
-            item.sample = if is_shown { item.sample.as_deref().map(redact_answer) } else { None };
+            item.sample = if is_shown { item.sample.as_deref().map(redact_response) } else { None };
         }
         if !is_over {
             return Ok(());
@@ -53,7 +53,7 @@ impl PreviewReader {
         for item in items {
             let found = previews::get(&mut tx, keys, self.organisation, self.id, &item.agent_id);
             if let Some(preview) = found.await? {
-                let answers = preview.answers.into_iter().take(STEPS).map(|it| self.view(it));
+                let answers = preview.answers.into_iter().take(MAX_FLOW_STEPS).map(|it| self.view(it));
                 check.preview = Some(types::Preview {
                     region: item.region.clone(),
                     answers: answers.collect(),
@@ -67,12 +67,12 @@ impl PreviewReader {
     fn view(&self, answer: wire::PreviewAnswer) -> types::PreviewAnswer {
         // Allow some slack, because redaction markers and closing brackets can push a body slightly
         // over the limit.
-        let body = &answer.body[..answer.body.floor_char_boundary(2 * PREVIEW_BYTES)];
+        let body = &answer.body[..answer.body.floor_char_boundary(2 * MAX_PREVIEW_BYTES)];
         types::PreviewAnswer {
             step: Some(answer.step).filter(|step| !step.is_empty()),
             status: answer.status,
-            headers: AnswerHeader::from_wire(&answer.headers),
-            body: self.shows_bodies.then(|| redact_answer(body)),
+            headers: ResponseHeader::from_wire(&answer.headers),
+            body: self.shows_bodies.then(|| redact_response(body)),
             truncated: answer.truncated,
         }
     }

@@ -22,8 +22,8 @@ pub(super) async fn require(
 ) -> Result<MonitorSpec, Problem> {
     let spec = &draft.value;
     let mut problems = Vec::new();
-    if !spec.every_region() {
-        for (index, name) in names(&spec.regions, limits::REGIONS) {
+    if !spec.runs_in_all_regions() {
+        for (index, name) in names(&spec.regions, limits::MAX_REGIONS) {
             let rule = match regions::by_name(tx, organisation, name).await? {
                 Some(region) if region.retired_at.is_none() => continue,
                 Some(_) => "names a retired region",
@@ -38,7 +38,7 @@ pub(super) async fn require(
         problems.push(FieldProblem::new(format!("notify[{index}]"), rule));
     }
 
-    let parents = || names(&spec.depends_on, limits::PARENTS);
+    let parents = || names(&spec.depends_on, limits::MAX_DEPENDENCIES);
     let is_new = |name: &&String| stored.is_none_or(|stored| !stored.depends_on.contains(name));
     let new = parents().map(|(_, name)| name).filter(is_new).cloned().collect();
     references::hold(tx, organisation, new).await?;
@@ -50,7 +50,7 @@ pub(super) async fn require(
         }
     }
 
-    draft.judge(problems).map_err(Problem::invalid)
+    draft.into_result(problems).map_err(Problem::invalid)
 }
 
 pub(in crate::v1) fn unknown_parent(index: usize) -> FieldProblem {

@@ -143,7 +143,7 @@ pub(in crate::v1) fn result_view(
 ) -> types::CheckResult {
     let seed = result.details.as_deref().and_then(TraceSeed::from_details);
     let trace = seed.map(|seed| {
-        seed.check(result.slot, result.position.burst_id.as_uuid(), result.burst_index)
+        seed.context_for_check(result.slot, result.position.burst_id.as_uuid(), result.burst_index)
     });
     let trace_id = trace.map(|trace| trace.trace_id_hex());
     let failure =

@@ -124,7 +124,7 @@ pub(super) fn choose(
     let monitor = Monitor::of(MonitorId::nil(), 0, spec);
     let (mut agents, mut missing) = (Vec::new(), Vec::new());
     let known = fleet.regions.iter().filter(|region| monitor.runs_in(region));
-    let named = spec.regions.iter().filter(|_| !spec.every_region());
+    let named = spec.regions.iter().filter(|_| !spec.runs_in_all_regions());
     let regions: BTreeSet<&String> = known.map(|region| &region.name).chain(named).collect();
 
     for name in regions {

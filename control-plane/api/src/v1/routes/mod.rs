@@ -26,7 +26,7 @@ use hyperverge_control_core::people::Caller;
 use hyperverge_control_core::time::Timestamp;
 use hyperverge_control_store::routes::{self, ROUTES, StoredRoute};
 use hyperverge_control_store::{StoreError, Table, Tx, channels};
-use hyperverge_protocol::json::joined;
+use hyperverge_protocol::json::merge_problems;
 use hyperverge_protocol::names::{slugs, to_slug};
 use hyperverge_protocol::problem::FieldProblem;
 use serde::Deserialize;
@@ -141,7 +141,7 @@ impl View for types::Route {
                 unknown.push(FieldProblem::new(field, "names a channel that does not exist"));
             }
         }
-        Ok(joined(row.route.check(), unknown))
+        Ok(merge_problems(row.route.check(), unknown))
     }
 
     async fn show(at: &mut Context<'_>, rows: Vec<StoredRoute>) -> Result<Vec<Self>, StoreError> {

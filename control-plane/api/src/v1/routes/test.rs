@@ -121,7 +121,7 @@ async fn facts(
     }
     let labels = asked.value.labels.iter().flat_map(|labels| check_labels(labels, "labels"));
     broken.extend(labels);
-    let asked = asked.judge(broken).map_err(Problem::invalid)?;
+    let asked = asked.into_result(broken).map_err(Problem::invalid)?;
 
     let scope = asked.scope.unwrap_or(Scope::Global);
     let (own, notify) = named.map(|m| (m.spec.labels, m.spec.notify)).unwrap_or_default();

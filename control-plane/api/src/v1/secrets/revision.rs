@@ -129,7 +129,7 @@ pub(super) fn changed(
         Ok(None) => {}
         Err(problem) => problems.push(problem),
     }
-    draft.judge(problems).map(|_| row).map_err(Problem::invalid)
+    draft.into_result(problems).map(|_| row).map_err(Problem::invalid)
 }
 
 /// Updates the row's source, and returns the secret's new value if the change provides one.

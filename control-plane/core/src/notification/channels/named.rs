@@ -6,7 +6,7 @@ use crate::secrets::named::{
     FilledSize, NamedSecrets, STAND_IN, filled, filled_url, is_reference, misplaced, names,
     referring, unfit,
 };
-use hyperverge_protocol::placeholders::BodyForm;
+use hyperverge_protocol::placeholders::BodyFormat;
 use hyperverge_protocol::problem::FieldProblem;
 use serde_json::json;
 use std::collections::BTreeSet;
@@ -79,7 +79,7 @@ fn fill(secret: SecretText<'_>, value: impl Fn(&str) -> Option<String>) {
     *secret.text = match secret.form {
         _ if is_reference(text) => filled(text, value),
         Form::Url | Form::Hook | Form::AfterHost => filled_url(text, value),
-        Form::Text => filled(text, |name| value(name).map(|value| BodyForm::Json.escape(&value))),
+        Form::Text => filled(text, |name| value(name).map(|value| BodyFormat::Json.escape(&value))),
         Form::Secret | Form::Proxy => filled(text, value),
     };
 }

@@ -39,7 +39,7 @@ pub fn redact_answer(config: &ChannelConfig, answer: &str) -> String {
             }
         }
     }
-    Redactor::new(found, MARKER).text(answer, &[answer.len()])
+    Redactor::new(found, MARKER).redact(answer, &[answer.len()])
 }
 
 /// Replaces the redaction markers in `new` with the secrets from the `stored` configuration.

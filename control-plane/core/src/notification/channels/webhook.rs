@@ -13,9 +13,9 @@ use crate::notification::{Content, HttpRequest, Outgoing, Payload};
 use crate::secrets::Form;
 use crate::time::Timestamp;
 use crate::time_text::rfc3339;
-use hyperverge_protocol::egress::{self, AddressRule, EgressPolicy};
+use hyperverge_protocol::egress::{self, EgressViolation, EgressPolicy};
 use hyperverge_protocol::json::trimmed;
-use hyperverge_protocol::limits::TARGET_BYTES;
+use hyperverge_protocol::limits::MAX_TARGET_BYTES;
 use hyperverge_protocol::problem::FieldProblem;
 use serde::{Deserialize, Serialize};
 use serde_json::{Value, json};
@@ -65,19 +65,19 @@ impl Channel for WebhookConfig {
 
 /// Validates a URL to which notifications will be posted.
 pub(crate) fn check_url(url: &str) -> Vec<FieldProblem> {
-    if url.len() > TARGET_BYTES {
+    if url.len() > MAX_TARGET_BYTES {
         return vec![FieldProblem::new(
             "config.url",
-            format!("must be at most {TARGET_BYTES} bytes"),
+            format!("must be at most {MAX_TARGET_BYTES} bytes"),
         )];
     }
 
     // Private addresses are checked when sending, because the operator may allow them. Cloud
     // metadata services are never allowed, so reject them now.
-    let rule = match egress::parse_url(url).map(|url| EgressPolicy::default().judge_url_host(&url))
+    let rule = match egress::parse_url(url).map(|url| EgressPolicy::default().check_url_host(&url))
     {
         Err(rule) => rule.to_string(),
-        Ok(Err(AddressRule::Metadata(_) | AddressRule::MetadataName(_))) => {
+        Ok(Err(EgressViolation::Metadata(_) | EgressViolation::MetadataName(_))) => {
             "must not be a cloud metadata service".to_owned()
         }
         Ok(_) => return Vec::new(),

@@ -14,8 +14,8 @@ pub use hosts::{HOSTS, normal_hosts};
 pub use monitor::{check_monitor, fill_monitor, monitor_names, needs_admin};
 
 use super::MARKER;
-use hyperverge_protocol::limits::NAME_BYTES;
-use hyperverge_protocol::placeholders::{in_url, pieces, secret_name};
+use hyperverge_protocol::limits::MAX_NAME_BYTES;
+use hyperverge_protocol::placeholders::{url_encode, split_template, secret_name};
 use hyperverge_protocol::problem::FieldProblem;
 use std::collections::BTreeMap;
 
@@ -58,7 +58,7 @@ impl NamedSecret {
 }
 
 pub fn is_name(name: &str) -> bool {
-    (1..=NAME_BYTES).contains(&name.len())
+    (1..=MAX_NAME_BYTES).contains(&name.len())
         && name.starts_with(|c: char| c.is_ascii_alphanumeric() || c == '_')
         && name.chars().all(|c| c.is_ascii_alphanumeric() || "_-.".contains(c))
 }
@@ -89,7 +89,7 @@ fn parts(text: &str) -> impl Iterator<Item = (&str, Option<(&str, String)>)> {
         let mut from = 0;
         while let Some(end) = all[from..].find("}}").map(|at| from + at + 2) {
             let start = all[from..end].rfind("{{").map(|at| from + at);
-            let name = start.and_then(|start| pieces(&all[start..end]).next()?.1);
+            let name = start.and_then(|start| split_template(&all[start..end]).next()?.1);
             if let Some((start, name)) = start.zip(name.and_then(secret_name)) {
                 rest = Some(&all[end..]);
                 return Some((&all[..start], Some((&all[start..end], name.to_ascii_lowercase()))));
@@ -148,7 +148,7 @@ pub(crate) fn filled_url(url: &str, value: impl Fn(&str) -> Option<String>) -> S
     let start = if url.starts_with('/') { 0 } else { url.len() };
     let host = url.find("://").filter(|_| start > 0).map_or(start, |at| at + 3);
     let path = url[host..].find(['/', '?', '#']).map_or(url.len(), |at| host + at);
-    format!("{}{}", &url[..path], filled(&url[path..], |name| value(name).as_deref().map(in_url)))
+    format!("{}{}", &url[..path], filled(&url[path..], |name| value(name).as_deref().map(url_encode)))
 }
 
 /// Returns the paths of the fields in `json` that reference a secret.

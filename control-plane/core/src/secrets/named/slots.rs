@@ -4,8 +4,8 @@
 use super::{filled, filled_url, is_reference};
 use crate::secrets::places::{self, Form};
 use hyperverge_protocol::monitor::{Auth, HttpOptions, Kind, MonitorSpec, Step};
-use hyperverge_protocol::placeholders::{BodyForm, in_url};
-use hyperverge_protocol::redaction::is_open_header;
+use hyperverge_protocol::placeholders::{BodyFormat, url_encode};
+use hyperverge_protocol::redaction::is_non_sensitive_header;
 
 /// A string field that may contain secret references.
 pub(super) struct Slot<'a> {
@@ -14,7 +14,7 @@ pub(super) struct Slot<'a> {
     pub(super) receiver: String,
     pub(super) text: &'a mut String,
     form: Form,
-    body: BodyForm,
+    body: BodyFormat,
 }
 
 impl Slot<'_> {
@@ -35,7 +35,7 @@ impl Slot<'_> {
             Form::Url => filled_url(text, value),
             Form::Proxy => {
                 let (login, host) = text.split_at(text.rfind('@').unwrap_or(0));
-                filled(login, |name| value(name).as_deref().map(in_url)) + host
+                filled(login, |name| value(name).as_deref().map(url_encode)) + host
             }
             _ if is_reference(text) => filled(text, value),
             _ => filled(text, |name| value(name).map(|value| self.body.escape(&value))),
@@ -93,7 +93,7 @@ fn slot<'a>(
 ) -> Option<Slot<'a>> {
     let header = name.strip_prefix("headers.").or_else(|| name.strip_prefix("metadata."));
     // Exclude headers that agents also forward to redirect targets.
-    if header.is_some_and(is_open_header) {
+    if header.is_some_and(is_non_sensitive_header) {
         return None;
     }
 
@@ -106,13 +106,13 @@ fn slot<'a>(
     let is_json = text.starts_with(['{', '[']) && !text.starts_with("{{");
     let declared =
         request.headers.iter().find(|(name, _)| name.eq_ignore_ascii_case("content-type"));
-    let body = match (name, declared, BodyForm::of(request)) {
+    let body = match (name, declared, BodyFormat::detect(request)) {
         ("body", Some((_, media)), _) if media.to_ascii_lowercase().contains("json") => {
-            BodyForm::Json
+            BodyFormat::Json
         }
-        ("body", _, form @ (BodyForm::UrlEncoded | BodyForm::Xml)) => form,
-        ("body", None, _) | ("send", ..) if is_json => BodyForm::Json,
-        _ => BodyForm::Text,
+        ("body", _, form @ (BodyFormat::UrlEncoded | BodyFormat::Xml)) => form,
+        ("body", None, _) | ("send", ..) if is_json => BodyFormat::Json,
+        _ => BodyFormat::Text,
     };
     Some(Slot { field, receiver: receiver.to_owned(), text, form, body })
 }

@@ -4,7 +4,7 @@
 use super::{End, Session};
 use crate::link::{addresses, agent_keys, refusal};
 use hyperverge_control_base::keys::{Fingerprints, KeyKind};
-use hyperverge_protocol::identity::{Fingerprint, KEYS_OF_A_KIND};
+use hyperverge_protocol::identity::{Fingerprint, MAX_KEYS_PER_KIND};
 use hyperverge_protocol::problem::FieldProblem;
 use hyperverge_protocol::wire::TrustedKeys;
 
@@ -34,7 +34,7 @@ impl Session<'_> {
         let ids =
             key_ids.iter().map(|id| Fingerprint::from_bytes(id).ok().map(|it| it.to_string()));
         let ids: Option<Fingerprints> = ids.collect();
-        let Some(trusted) = ids.filter(|_| (2..=2 * KEYS_OF_A_KIND).contains(&key_ids.len()))
+        let Some(trusted) = ids.filter(|_| (2..=2 * MAX_KEYS_PER_KIND).contains(&key_ids.len()))
         else {
             let problem = FieldProblem::new("trusted_keys", "must be 2 to 8 fingerprints");
             return Err(End::Refused(refusal::malformed(&problem)));

@@ -87,7 +87,7 @@ impl Fleet {
     async fn enrol_in(&mut self, region: RegionId, index: u8) {
         let key = SigningKey::from_bytes(&[index + 1; 32]);
         let public_key = key.verifying_key();
-        let agent_id = Fingerprint::of(&public_key).to_string();
+        let agent_id = Fingerprint::from_key(&public_key).to_string();
 
         let mut tx = self.shared.store.begin().await.unwrap();
         let new = NewAgent {
@@ -220,7 +220,7 @@ impl Fleet {
 }
 
 pub(crate) fn agent_bytes(key: &SigningKey) -> bytes::Bytes {
-    bytes::Bytes::copy_from_slice(Fingerprint::of(&key.verifying_key()).as_bytes())
+    bytes::Bytes::copy_from_slice(Fingerprint::from_key(&key.verifying_key()).as_bytes())
 }
 
 pub(crate) fn code(refused: &Result<BatchOutcome, IngestRefusal>) -> RefusalCode {

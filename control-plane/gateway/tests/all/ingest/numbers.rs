@@ -3,7 +3,7 @@
 use crate::ingest::fleet::{Fleet, agent_bytes, code, row};
 use hyperverge_control_core::ids::{AgentSessionId, MonitorId};
 use hyperverge_control_store::agents::{self, AgentState};
-use hyperverge_protocol::limits::BATCH_ROWS;
+use hyperverge_protocol::limits::MAX_BATCH_ROWS;
 use hyperverge_protocol::wire::{Lane, Outcome, RefusalCode, ResultBatch};
 use hyperverge_test_servers::back_ends::on_both;
 
@@ -107,7 +107,7 @@ async fn what_is_not_signed_by_the_enrolled_key_touches_nothing() {
         let zeroth = ResultBatch { number: 0, ..batch.clone() };
         assert_eq!(code(&fleet.send(0, &fleet.seal(0, &zeroth)).await), RefusalCode::Malformed);
 
-        let many = vec![row(monitor, slot, Outcome::Ok); BATCH_ROWS + 1];
+        let many = vec![row(monitor, slot, Outcome::Ok); MAX_BATCH_ROWS + 1];
         let large = ResultBatch { rows: many, ..batch.clone() };
         assert_eq!(code(&fleet.send(0, &fleet.seal(0, &large)).await), RefusalCode::TooLarge);
 

@@ -3,7 +3,7 @@
 
 use crate::link::fake_agent::FakeAgent;
 use crate::link::site::Site;
-use hyperverge_protocol::limits::FRAME_BYTES;
+use hyperverge_protocol::limits::MAX_FRAME_BYTES;
 use hyperverge_protocol::wire::{Heartbeat, RefusalCode, agent_frame, control_frame::Body};
 use rand::RngExt;
 use rand::SeedableRng;
@@ -14,7 +14,7 @@ async fn a_frame_over_the_limit_is_refused_before_it_is_read() {
     let site = Site::start().await;
     let agent = site.enrolled_agent("eu-west").await;
     for mut link in [agent.connect().await, agent.session().await.0] {
-        let length = u32::try_from(FRAME_BYTES + 1).unwrap();
+        let length = u32::try_from(MAX_FRAME_BYTES + 1).unwrap();
         link.send_bytes(&length.to_be_bytes()).await;
         let refusal = link.refused(RefusalCode::TooLarge).await;
         assert_eq!(refusal.message, "frame of 1048577 bytes exceeds the limit of 1048576");

@@ -54,7 +54,7 @@ impl Test {
     fn checked(self) -> Option<Self> {
         let is_valid = |source| {
             expression::Expression::parse(source, Kind::Http)
-                .is_ok_and(|it| it.pointless().is_none())
+                .is_ok_and(|it| it.find_type_mismatch().is_none())
         };
         match &self {
             Self::Assertion(source) if !is_valid(source) => None,

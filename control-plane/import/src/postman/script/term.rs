@@ -4,7 +4,7 @@ use super::Reader;
 use super::syntax::Part::{Call, Index, Name};
 use super::syntax::{Expression, Part};
 use crate::postman::variables::{Variable, taken_name};
-use hyperverge_protocol::limits::ASSERTION_BYTES;
+use hyperverge_protocol::limits::MAX_ASSERTION_BYTES;
 use serde_json::{Value, json};
 
 pub(super) const STATUS: &str = "response.status";
@@ -67,7 +67,7 @@ impl Reader<'_, '_> {
                 Index(Expression::Literal(key)) => field(of, key),
                 Index(_) | Call(_) => return None,
             });
-            if term.source().len() > ASSERTION_BYTES {
+            if term.source().len() > MAX_ASSERTION_BYTES {
                 return None;
             }
         }

@@ -191,7 +191,7 @@ fn tls_parameters(
 ) -> Result<TlsParameters, lettre::transport::smtp::Error> {
     let mut parameters =
         TlsParametersBuilder::new(host.to_owned()).certificate_store(CertificateStore::WebpkiRoots);
-    for root in roots.added() {
+    for root in roots.custom_roots() {
         parameters = parameters.add_root_certificate(Certificate::from_der(root.to_vec())?);
     }
     parameters.build()

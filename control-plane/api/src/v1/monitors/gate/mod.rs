@@ -80,7 +80,7 @@ pub(super) async fn test(
             asked_by: caller.user,
             asked_at: now,
             expires_at: now + millis(TEST_QUEUE),
-            test: Some((test_id, millis(spec.longest_check() + TRIAL_GRACE))),
+            test: Some((test_id, millis(spec.max_check_duration() + TRIAL_GRACE))),
             preview: false,
             spec_json: &serde_json::to_string(&spec).map_err(Problem::internal)?,
         };
@@ -137,7 +137,7 @@ async fn prepare(
     }
 
     let stored = stored.as_ref().map(|(id, spec)| (*id, spec));
-    let filled = match judge(draft, stored.map(|(_, spec)| spec)).judge(Vec::new()) {
+    let filled = match judge(draft, stored.map(|(_, spec)| spec)).into_result(Vec::new()) {
         Ok(spec) => secrets::require_with(tx, api, caller, &spec, (stored, given)).await,
         Err(problems) => Err(Problem::invalid(problems)),
     };
