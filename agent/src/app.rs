@@ -17,7 +17,7 @@ use crate::spool::Spool;
 use crate::status::Status;
 use crate::{clock, host_name, limits, server};
 use anyhow::{Context, ensure};
-use hyperverge_agent_core::schedule::Caps;
+use hyperverge_agent_core::schedule::ConcurrencyLimits;
 use hyperverge_agent_core::spool::SpoolLimits;
 use std::sync::Arc;
 use tokio::net::TcpListener;
@@ -111,8 +111,8 @@ fn spool_limits(config: &Config) -> SpoolLimits {
     }
 }
 
-fn caps(config: &Config) -> Caps {
-    Caps {
+fn caps(config: &Config) -> ConcurrencyLimits {
+    ConcurrencyLimits {
         in_flight: config.limits.max_probes_in_flight as usize,
         per_target: config.limits.max_probes_per_target as usize,
     }

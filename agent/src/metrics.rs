@@ -8,7 +8,7 @@
 
 use hyperverge_agent_core::Lane;
 use hyperverge_agent_core::missed::MissedReason;
-use hyperverge_agent_core::schedule::BurstRefusal;
+use hyperverge_agent_core::schedule::ConfirmationError;
 use hyperverge_protocol::outcome::{Observation, Outcome};
 use prometheus::core::Collector;
 use prometheus::{
@@ -142,7 +142,7 @@ impl Metrics {
     pub fn new() -> Self {
         let registry = Registry::new();
         let r = &registry;
-        let mut bursts = words(BurstRefusal::VARIANTS, BurstRefusal::as_str);
+        let mut bursts = words(ConfirmationError::VARIANTS, ConfirmationError::as_str);
         bursts.extend([BURST_TAKEN, BURST_FORGED]);
         Self {
             checks: CheckMetrics::new(r),

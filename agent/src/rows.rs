@@ -2,7 +2,7 @@
 //! the target's secrets.
 
 use bytes::Bytes;
-use hyperverge_agent_core::schedule::BurstCheck;
+use hyperverge_agent_core::schedule::ConfirmationCheck;
 use hyperverge_protocol::limits::{MAX_MESSAGE_BYTES, MAX_SAMPLE_BYTES};
 use hyperverge_protocol::outcome::{Observation, Outcome, Phases, Reason};
 use hyperverge_protocol::redaction::{redact_failed_row, redact_row};
@@ -22,7 +22,7 @@ pub struct Timing {
     pub slot: i64,
     /// When the check was scheduled to start. Confirmation checks report their start time instead.
     pub due_us: i64,
-    pub burst: Option<BurstCheck>,
+    pub burst: Option<ConfirmationCheck>,
     pub started_us: i64,
     pub ended_us: i64,
 }
@@ -141,7 +141,7 @@ mod tests {
 
     #[test]
     fn the_check_of_a_burst_is_due_when_it_starts() {
-        let burst = Some(BurstCheck { id: Uuid::from_u128(7), index: 2 });
+        let burst = Some(ConfirmationCheck { id: Uuid::from_u128(7), index: 2 });
         let timing = Timing {
             monitor: Uuid::from_u128(5),
             revision: 2,

@@ -13,7 +13,7 @@ use crate::metrics::Metrics;
 use crate::probe::CheckId;
 use crate::rows::{self, Timing};
 use futures_util::FutureExt;
-use hyperverge_agent_core::schedule::{BurstCheck, Due, Ticket};
+use hyperverge_agent_core::schedule::{ConfirmationCheck, DueCheck, Ticket};
 use hyperverge_protocol::monitor::MonitorSpec;
 use hyperverge_protocol::outcome::{Observation, Outcome, Reason};
 use hyperverge_protocol::trace_context::TraceSeed;
@@ -117,7 +117,7 @@ impl<P: Prober> Runner<P> {
     /// known. `queue_timer` measures the delay before the task starts.
     pub(crate) fn start(
         &self,
-        due: Due<Arc<Check<P::Prepared>>>,
+        due: DueCheck<Arc<Check<P::Prepared>>>,
         offset_us: Option<i64>,
         waiting: Waiting,
     ) {
@@ -127,7 +127,7 @@ impl<P: Prober> Runner<P> {
         tokio::spawn(async move {
             let began = Moment::now();
             waiting.end(began.monotonic);
-            let seen = check(&*prober, &due.check, due.slot, due.burst).await;
+            let seen = check(&*prober, &due.check, due.slot, due.confirmation).await;
             let ended = Moment::now();
             let outcome = seen.outcome;
             metrics.observe(&seen, ended.monotonic.saturating_duration_since(began.monotonic));
@@ -142,7 +142,7 @@ impl<P: Prober> Runner<P> {
                 revision: due.revision,
                 slot: due.slot,
                 due_us: due.due_ms.saturating_mul(1_000),
-                burst: due.burst,
+                burst: due.confirmation,
                 started_us: dated(began),
                 ended_us: dated(ended),
             };
@@ -160,7 +160,7 @@ pub(crate) async fn check<P: Prober>(
     prober: &P,
     check: &Check<P::Prepared>,
     slot: i64,
-    burst: Option<BurstCheck>,
+    burst: Option<ConfirmationCheck>,
 ) -> Observation {
     let (name, region, timeout, prepared) = match check {
         Check::Ready { name, region, timeout, prepared, .. } => (name, region, *timeout, prepared),

@@ -8,47 +8,47 @@
 //! dated rows.
 
 use crate::limits::{
-    BATCH_MISSED, SEAL_EMPTY_EVERY_MS, SEAL_EVERY_MS, SEAL_NEWS_MS, SEAL_NEWS_SPACING_MS,
-    SEAL_RETRY_MS,
+    MAX_MISSED_RANGES_PER_BATCH, EMPTY_BATCH_INTERVAL_MS, MAX_BATCH_DELAY_MS, URGENT_BATCH_DELAY_MS, MIN_URGENT_BATCH_INTERVAL_MS,
+    SEAL_RETRY_DELAY_MS,
 };
-use crate::missed::{Missed, MissedRanges};
+use crate::missed::{MissedRange, MissedRanges};
 use hyperverge_protocol::limits::{MAX_BATCH_BYTES, MAX_BATCH_ROWS};
 use hyperverge_protocol::wire::ResultRow;
 use std::collections::VecDeque;
 
 /// Maximum encoded size of one range of missed slots.
-const MISSED_BYTES: usize = 64;
+const MAX_MISSED_RANGE_BYTES: usize = 64;
 /// Maximum framing overhead per row.
-const ROW_HEAD_BYTES: usize = 8;
+const ROW_OVERHEAD_BYTES: usize = 8;
 
 /// The contents of a batch that has not been assigned a sequence number yet.
 #[derive(Debug, Default, Clone, PartialEq)]
-pub struct Draft {
+pub struct DraftBatch {
     pub rows: Vec<ResultRow>,
     /// Encoded size of the rows.
     pub rows_bytes: usize,
-    pub missed: Vec<Missed>,
+    pub missed: Vec<MissedRange>,
     /// The time up to which all results have been reported. When several drafts are taken together,
     /// this is only set on the last, because it covers them all.
     pub complete_through_ms: Option<i64>,
     pub undated: bool,
 }
 
-impl Draft {
+impl DraftBatch {
     /// Returns `true` if the draft has nothing to report.
     pub fn is_empty(&self) -> bool {
         self.rows.is_empty() && self.missed.is_empty() && self.complete_through_ms.is_none()
     }
 
     /// Returns an upper bound on the encoded size, in bytes.
-    pub fn bytes(&self) -> usize {
-        self.rows_bytes + self.missed.len() * MISSED_BYTES
+    pub fn max_encoded_len(&self) -> usize {
+        self.rows_bytes + self.missed.len() * MAX_MISSED_RANGE_BYTES
     }
 
-    fn has_room_for(&self, ranges: usize) -> bool {
+    fn has_room_for(&self, range_count: usize) -> bool {
         !self.undated
             && self.missed.is_empty()
-            && self.rows_bytes + ranges * MISSED_BYTES <= MAX_BATCH_BYTES
+            && self.rows_bytes + range_count * MAX_MISSED_RANGE_BYTES <= MAX_BATCH_BYTES
     }
 }
 
@@ -59,14 +59,14 @@ pub struct Batcher {
     bytes: usize,
     undated: bool,
     missed: MissedRanges,
-    closed: VecDeque<Draft>,
+    ready_drafts: VecDeque<DraftBatch>,
     /// When the oldest pending row or missed range was added.
-    waiting_since_ms: Option<i64>,
+    pending_since_ms: Option<i64>,
     /// When the oldest pending urgent row was added.
-    news_since_ms: Option<i64>,
+    urgent_since_ms: Option<i64>,
     sealed_at_ms: i64,
     /// The earliest time to retry after sealing failed.
-    not_before_ms: i64,
+    retry_at_ms: i64,
 }
 
 impl Batcher {
@@ -77,41 +77,41 @@ impl Batcher {
             bytes: 0,
             undated: false,
             missed: MissedRanges::default(),
-            closed: VecDeque::new(),
-            waiting_since_ms: None,
-            news_since_ms: None,
+            ready_drafts: VecDeque::new(),
+            pending_since_ms: None,
+            urgent_since_ms: None,
             sealed_at_ms: boot_ms,
-            not_before_ms: i64::MIN,
+            retry_at_ms: i64::MIN,
         }
     }
 
     /// Adds the result of a completed check. `encoded_len` is the row's size on the wire.
     pub fn handle_row(&mut self, row: ResultRow, encoded_len: usize, undated: bool, boot_ms: i64) {
-        let bytes = encoded_len + ROW_HEAD_BYTES;
-        let full = self.rows.len() >= MAX_BATCH_ROWS || self.bytes + bytes > MAX_BATCH_BYTES;
-        if full || (undated != self.undated && !self.rows.is_empty()) {
-            self.close_rows();
+        let bytes = encoded_len + ROW_OVERHEAD_BYTES;
+        let is_full = self.rows.len() >= MAX_BATCH_ROWS || self.bytes + bytes > MAX_BATCH_BYTES;
+        if is_full || (undated != self.undated && !self.rows.is_empty()) {
+            self.finish_draft();
         }
 
         self.undated = undated;
         self.bytes += bytes;
         self.rows.push(row);
-        self.waiting_since_ms.get_or_insert(boot_ms);
+        self.pending_since_ms.get_or_insert(boot_ms);
     }
 
     /// Marks the latest row as urgent, so that its batch is sealed sooner.
-    pub fn handle_news(&mut self, boot_ms: i64) {
-        self.news_since_ms.get_or_insert(boot_ms);
+    pub fn mark_urgent(&mut self, boot_ms: i64) {
+        self.urgent_since_ms.get_or_insert(boot_ms);
     }
 
     /// Records slots for which no check was run.
-    pub fn handle_missed(&mut self, missed: Missed, boot_ms: i64) {
+    pub fn handle_missed(&mut self, missed: MissedRange, boot_ms: i64) {
         self.missed.add(missed);
-        self.waiting_since_ms.get_or_insert(boot_ms);
+        self.pending_since_ms.get_or_insert(boot_ms);
     }
 
     /// Requeues drafts returned by [`Self::take`] that could not be sealed.
-    pub fn handle_put_back(&mut self, drafts: impl IntoIterator<Item = Draft>, boot_ms: i64) {
+    pub fn requeue(&mut self, drafts: impl IntoIterator<Item = DraftBatch>, boot_ms: i64) {
         for draft in drafts {
             draft.missed.into_iter().for_each(|missed| self.handle_missed(missed, boot_ms));
             for row in draft.rows {
@@ -119,76 +119,76 @@ impl Batcher {
                 self.handle_row(row, length, draft.undated, boot_ms);
             }
         }
-        self.not_before_ms = boot_ms.saturating_add(SEAL_RETRY_MS);
+        self.retry_at_ms = boot_ms.saturating_add(SEAL_RETRY_DELAY_MS);
     }
 
     /// Returns the boot clock time at which [`Self::take`] should next be called.
     pub fn next_seal_ms(&self) -> i64 {
-        self.due_ms().max(self.not_before_ms)
+        self.due_ms().max(self.retry_at_ms)
     }
 
     fn due_ms(&self) -> i64 {
-        if !self.closed.is_empty() {
+        if !self.ready_drafts.is_empty() {
             return i64::MIN;
         }
 
-        let empty = self.sealed_at_ms + SEAL_EMPTY_EVERY_MS;
-        let rows = self.waiting_since_ms.map(|since| since + SEAL_EVERY_MS);
-        let spaced = self.sealed_at_ms + SEAL_NEWS_SPACING_MS;
-        let news = self.news_since_ms.map(|since| (since + SEAL_NEWS_MS).max(spaced));
-        [rows, news].into_iter().flatten().fold(empty, i64::min)
+        let idle_deadline = self.sealed_at_ms + EMPTY_BATCH_INTERVAL_MS;
+        let rows_deadline = self.pending_since_ms.map(|since| since + MAX_BATCH_DELAY_MS);
+        let earliest_urgent_seal = self.sealed_at_ms + MIN_URGENT_BATCH_INTERVAL_MS;
+        let urgent_deadline = self.urgent_since_ms.map(|since| (since + URGENT_BATCH_DELAY_MS).max(earliest_urgent_seal));
+        [rows_deadline, urgent_deadline].into_iter().flatten().fold(idle_deadline, i64::min)
     }
 
     /// Returns the number of buffered rows, including those in ready drafts.
-    pub fn waiting_rows(&self) -> usize {
-        self.rows.len() + self.closed.iter().map(|draft| draft.rows.len()).sum::<usize>()
+    pub fn pending_rows(&self) -> usize {
+        self.rows.len() + self.ready_drafts.iter().map(|draft| draft.rows.len()).sum::<usize>()
     }
 
     /// Returns `true` if there is nothing to seal.
     pub fn is_empty(&self) -> bool {
-        self.rows.is_empty() && self.closed.is_empty() && self.missed.is_empty()
+        self.rows.is_empty() && self.ready_drafts.is_empty() && self.missed.is_empty()
     }
 
     /// Returns the number of missed slots that were dropped unreported since the last call.
-    pub fn take_forgotten(&mut self) -> u64 {
-        self.missed.take_forgotten()
+    pub fn take_dropped_count(&mut self) -> u64 {
+        self.missed.take_dropped_count()
     }
 
     /// Removes and returns all pending data as drafts.
     ///
     /// The caller must compute `complete_through_ms` after adding the last row. Pass `None` while
     /// the clock is unsynchronised, in which case no empty batch is produced.
-    pub fn take(&mut self, complete_through_ms: Option<i64>, boot_ms: i64) -> VecDeque<Draft> {
-        self.close_rows();
+    pub fn take(&mut self, complete_through_ms: Option<i64>, boot_ms: i64) -> VecDeque<DraftBatch> {
+        self.finish_draft();
         while !self.missed.is_empty() {
-            let missed = self.missed.take(BATCH_MISSED);
-            match self.closed.back_mut().filter(|last| last.has_room_for(missed.len())) {
+            let missed = self.missed.take(MAX_MISSED_RANGES_PER_BATCH);
+            match self.ready_drafts.back_mut().filter(|last| last.has_room_for(missed.len())) {
                 Some(last) => last.missed = missed,
-                None => self.closed.push_back(Draft { missed, ..Draft::default() }),
+                None => self.ready_drafts.push_back(DraftBatch { missed, ..DraftBatch::default() }),
             }
         }
 
-        if complete_through_ms.is_some() && self.closed.back().is_none_or(|last| last.undated) {
-            self.closed.push_back(Draft::default());
+        if complete_through_ms.is_some() && self.ready_drafts.back().is_none_or(|last| last.undated) {
+            self.ready_drafts.push_back(DraftBatch::default());
         }
-        if let Some(last) = self.closed.back_mut() {
+        if let Some(last) = self.ready_drafts.back_mut() {
             last.complete_through_ms = complete_through_ms;
         }
 
-        self.waiting_since_ms = None;
-        self.news_since_ms = None;
+        self.pending_since_ms = None;
+        self.urgent_since_ms = None;
         self.sealed_at_ms = boot_ms;
-        std::mem::take(&mut self.closed)
+        std::mem::take(&mut self.ready_drafts)
     }
 
-    fn close_rows(&mut self) {
+    fn finish_draft(&mut self) {
         if self.rows.is_empty() {
             return;
         }
         let rows = std::mem::take(&mut self.rows);
         let rows_bytes = std::mem::take(&mut self.bytes);
         let undated = self.undated;
-        self.closed.push_back(Draft { rows, rows_bytes, undated, ..Draft::default() });
+        self.ready_drafts.push_back(DraftBatch { rows, rows_bytes, undated, ..DraftBatch::default() });
     }
 }
 
@@ -204,64 +204,64 @@ mod tests {
     }
 
     #[test]
-    fn rows_wait_a_second_and_silence_ten() {
+    fn rows_seal_after_one_second_and_empty_batches_after_ten() {
         let mut batcher = Batcher::new(0);
-        assert_eq!(batcher.next_seal_ms(), SEAL_EMPTY_EVERY_MS);
+        assert_eq!(batcher.next_seal_ms(), EMPTY_BATCH_INTERVAL_MS);
         batcher.handle_row(row(1), 10, false, 300);
         batcher.handle_row(row(2), 10, false, 900);
-        assert_eq!(batcher.next_seal_ms(), 300 + SEAL_EVERY_MS);
+        assert_eq!(batcher.next_seal_ms(), 300 + MAX_BATCH_DELAY_MS);
         let drafts = batcher.take(Some(7), 1_300);
         assert_eq!(drafts.len(), 1);
         assert_eq!(drafts[0].complete_through_ms, Some(7));
         let empty = batcher.take(Some(9), 11_300);
-        assert_eq!(empty, [Draft { complete_through_ms: Some(9), ..Draft::default() }]);
+        assert_eq!(empty, [DraftBatch { complete_through_ms: Some(9), ..DraftBatch::default() }]);
         assert!(batcher.take(None, 21_300).is_empty(), "undated silence says nothing");
     }
 
     #[test]
-    fn news_does_not_wait_a_second_but_comes_no_oftener_than_the_lane_bears() {
+    fn urgent_rows_seal_early_with_minimum_spacing() {
         let mut batcher = Batcher::new(0);
         batcher.handle_row(row(1), 10, false, 2_000);
-        batcher.handle_news(2_000);
-        assert_eq!(batcher.next_seal_ms(), 2_000 + SEAL_NEWS_MS);
+        batcher.mark_urgent(2_000);
+        assert_eq!(batcher.next_seal_ms(), 2_000 + URGENT_BATCH_DELAY_MS);
 
         batcher.take(None, 2_100);
         batcher.handle_row(row(2), 10, false, 2_150);
-        assert_eq!(batcher.next_seal_ms(), 2_150 + SEAL_EVERY_MS, "that was news, this is not");
+        assert_eq!(batcher.next_seal_ms(), 2_150 + MAX_BATCH_DELAY_MS, "that was news, this is not");
         batcher.handle_row(row(3), 10, false, 2_200);
-        batcher.handle_news(2_200);
-        assert_eq!(batcher.next_seal_ms(), 2_100 + SEAL_NEWS_SPACING_MS);
+        batcher.mark_urgent(2_200);
+        assert_eq!(batcher.next_seal_ms(), 2_100 + MIN_URGENT_BATCH_INTERVAL_MS);
         batcher.handle_row(row(4), 10, false, 2_550);
-        batcher.handle_news(2_550);
-        assert_eq!(batcher.next_seal_ms(), 2_100 + SEAL_NEWS_SPACING_MS, "the first counts");
+        batcher.mark_urgent(2_550);
+        assert_eq!(batcher.next_seal_ms(), 2_100 + MIN_URGENT_BATCH_INTERVAL_MS, "the first counts");
     }
 
     #[test]
-    fn what_is_put_back_is_tried_again_in_a_while() {
+    fn requeued_drafts_are_retried_after_delay() {
         let mut batcher = Batcher::new(0);
         let rows = 0..2 * MAX_BATCH_ROWS as i64 + 1;
         rows.clone().for_each(|slot| batcher.handle_row(row(slot), 10, false, 0));
-        let missed = Missed::one(Uuid::nil(), 1, 9, MissedReason::Suspend);
+        let missed = MissedRange::single(Uuid::nil(), 1, 9, MissedReason::Suspend);
         batcher.handle_missed(missed, 0);
         assert_eq!(batcher.next_seal_ms(), i64::MIN, "there is a full batch");
 
         let drafts = batcher.take(Some(1), 5_000);
-        batcher.handle_put_back(drafts, 5_000);
-        assert_eq!(batcher.next_seal_ms(), 5_000 + SEAL_RETRY_MS);
-        assert_eq!(batcher.waiting_rows(), rows.clone().count());
-        let again = batcher.take(Some(2), 5_100);
-        let slots: Vec<i64> = again.iter().flat_map(|d| &d.rows).map(|row| row.slot).collect();
+        batcher.requeue(drafts, 5_000);
+        assert_eq!(batcher.next_seal_ms(), 5_000 + SEAL_RETRY_DELAY_MS);
+        assert_eq!(batcher.pending_rows(), rows.clone().count());
+        let retried = batcher.take(Some(2), 5_100);
+        let slots: Vec<i64> = retried.iter().flat_map(|draft| &draft.rows).map(|row| row.slot).collect();
         assert_eq!(slots, rows.collect::<Vec<_>>());
-        assert_eq!(again.iter().flat_map(|d| &d.missed).collect::<Vec<_>>(), [&missed]);
+        assert_eq!(retried.iter().flat_map(|draft| &draft.missed).collect::<Vec<_>>(), [&missed]);
     }
 
     #[test]
-    fn dated_and_undated_rows_part() {
+    fn dated_and_undated_rows_use_separate_batches() {
         let mut batcher = Batcher::new(0);
         batcher.handle_row(row(1), 10, true, 0);
         batcher.handle_row(row(2), 10, false, 0);
         let drafts = batcher.take(Some(1), 0);
-        let kinds: Vec<_> = drafts.iter().map(|d| (d.undated, d.complete_through_ms)).collect();
+        let kinds: Vec<_> = drafts.iter().map(|draft| (draft.undated, draft.complete_through_ms)).collect();
         assert_eq!(kinds, [(true, None), (false, Some(1))]);
     }
 
@@ -269,7 +269,7 @@ mod tests {
         /// Every row and missed slot is emitted once and in order, and no draft exceeds the size
         /// limits.
         #[test]
-        fn nothing_is_lost_and_nothing_too_large(
+        fn drafts_preserve_all_rows_within_size_limits(
             sizes in prop::collection::vec(1usize..4_000, 0..6_000),
             gaps in 0i64..12_000,
         ) {
@@ -278,23 +278,23 @@ mod tests {
                 batcher.handle_row(row(slot as i64), *size, false, 0);
             }
             for gap in 0..gaps {
-                let missed = Missed::one(Uuid::nil(), 1, gap * 2, MissedReason::Overload);
+                let missed = MissedRange::single(Uuid::nil(), 1, gap * 2, MissedReason::Overload);
                 batcher.handle_missed(missed, 0);
             }
 
             let drafts = batcher.take(Some(1), 0);
             let slots: Vec<i64> =
-                drafts.iter().flat_map(|d| &d.rows).map(|row| row.slot).collect();
+                drafts.iter().flat_map(|draft| &draft.rows).map(|row| row.slot).collect();
             prop_assert_eq!(slots, (0..sizes.len() as i64).collect::<Vec<_>>());
             let missed: Vec<i64> =
-                drafts.iter().flat_map(|d| &d.missed).map(|m| m.first / 2).collect();
+                drafts.iter().flat_map(|draft| &draft.missed).map(|range| range.first / 2).collect();
             prop_assert_eq!(missed, (0..gaps).collect::<Vec<_>>());
 
             for draft in &drafts {
-                let bytes: usize = draft.rows.iter().map(|r| sizes[r.slot as usize] + 8).sum();
+                let bytes: usize = draft.rows.iter().map(|row| sizes[row.slot as usize] + 8).sum();
                 prop_assert_eq!(bytes, draft.rows_bytes);
                 prop_assert!(bytes <= MAX_BATCH_BYTES && draft.rows.len() <= MAX_BATCH_ROWS);
-                prop_assert!(draft.missed.len() <= BATCH_MISSED);
+                prop_assert!(draft.missed.len() <= MAX_MISSED_RANGES_PER_BATCH);
             }
             let last = drafts.len() - 1;
             for (index, draft) in drafts.iter().enumerate() {

@@ -9,20 +9,20 @@
 //! The offset stays valid across process restarts until the host reboots, so it is persisted along
 //! with the kernel's boot ID.
 
-use crate::limits::{CLOCK_DRIFT_PPM, CLOCK_ROUNDING_US, CLOCK_SAMPLE_AGE_US, CLOCK_SAMPLES};
+use crate::limits::{CLOCK_DRIFT_PPM, CLOCK_ROUNDING_US, MAX_CLOCK_SAMPLE_AGE_US, MAX_CLOCK_SAMPLES};
 use serde::{Deserialize, Serialize};
 use std::collections::VecDeque;
 
 #[derive(Debug, Clone, Copy)]
 struct Sample {
-    taken_us: i64,
+    measured_at_us: i64,
     offset_us: i64,
     error_us: i64,
 }
 
 impl Sample {
     fn error_at(&self, boot_us: i64) -> i64 {
-        let age = boot_us.saturating_sub(self.taken_us).max(0);
+        let age = boot_us.saturating_sub(self.measured_at_us).max(0);
         self.error_us.saturating_add(age / 1_000_000 * CLOCK_DRIFT_PPM)
     }
 }
@@ -37,7 +37,8 @@ pub struct SavedOffset {
     /// Maximum error of the offset, in microseconds.
     pub error_us: i64,
     /// Boot clock time of the measurement, in microseconds.
-    pub taken_us: i64,
+    #[serde(rename = "taken_us")]
+pub measured_at_us: i64,
 }
 
 /// Maps the boot clock to control-plane time.
@@ -53,7 +54,7 @@ impl ControlClock {
         let mut clock = Self::default();
         if let Some(saved) = saved.filter(|saved| saved.boot_id == *boot_id) {
             clock.samples.push_back(Sample {
-                taken_us: saved.taken_us,
+                measured_at_us: saved.measured_at_us,
                 offset_us: saved.offset_us,
                 error_us: saved.error_us.max(0),
             });
@@ -69,38 +70,38 @@ impl ControlClock {
             return;
         }
 
-        let middle = sent_us + (received_us - sent_us) / 2;
+        let midpoint_us = sent_us + (received_us - sent_us) / 2;
         let sample = Sample {
-            taken_us: received_us,
-            offset_us: control_ms.saturating_mul(1_000).saturating_sub(middle),
+            measured_at_us: received_us,
+            offset_us: control_ms.saturating_mul(1_000).saturating_sub(midpoint_us),
             error_us: (received_us - sent_us) / 2 + CLOCK_ROUNDING_US,
         };
 
-        let contradicts = |old: &Sample| {
+        let is_inconsistent = |old: &Sample| {
             sample.offset_us.abs_diff(old.offset_us)
                 > (sample.error_us.saturating_add(old.error_at(received_us))).unsigned_abs()
         };
-        if self.samples.iter().any(contradicts) {
+        if self.samples.iter().any(is_inconsistent) {
             self.samples.clear();
         }
 
         self.samples.push_back(sample);
-        let oldest = received_us - CLOCK_SAMPLE_AGE_US;
-        while self.samples.len() > CLOCK_SAMPLES
-            || self.samples.front().is_some_and(|old| old.taken_us < oldest)
+        let cutoff_us = received_us - MAX_CLOCK_SAMPLE_AGE_US;
+        while self.samples.len() > MAX_CLOCK_SAMPLES
+            || self.samples.front().is_some_and(|old| old.measured_at_us < cutoff_us)
         {
             self.samples.pop_front();
         }
-        self.offset_us = self.best(received_us).map(|best| best.offset_us);
+        self.offset_us = self.best_sample(received_us).map(|best| best.offset_us);
     }
 
-    fn best(&self, boot_us: i64) -> Option<&Sample> {
+    fn best_sample(&self, boot_us: i64) -> Option<&Sample> {
         self.samples.iter().min_by_key(|sample| sample.error_at(boot_us))
     }
 
     /// Returns `true` if the clock has been synchronised with the control plane since the host
     /// booted.
-    pub fn is_dated(&self) -> bool {
+    pub fn is_synced(&self) -> bool {
         self.offset_us.is_some()
     }
 
@@ -117,13 +118,13 @@ impl ControlClock {
     }
 
     /// Returns the offset to persist, or `None` if the clock is not synchronised.
-    pub fn saved(&self, boot_id: [u8; 16], boot_us: i64) -> Option<SavedOffset> {
-        let best = self.best(boot_us)?;
+    pub fn to_saved(&self, boot_id: [u8; 16], boot_us: i64) -> Option<SavedOffset> {
+        let best = self.best_sample(boot_us)?;
         Some(SavedOffset {
             boot_id,
             offset_us: best.offset_us,
             error_us: best.error_us,
-            taken_us: best.taken_us,
+            measured_at_us: best.measured_at_us,
         })
     }
 }
@@ -136,7 +137,7 @@ mod tests {
     const SECOND: i64 = 1_000_000;
 
     #[test]
-    fn the_quickest_answer_dates_best() {
+    fn shortest_round_trip_determines_offset() {
         let mut clock = ControlClock::default();
         assert_eq!(clock.control_us(5), None);
         clock.handle_sample(0, 400_000, 1_000_300);
@@ -147,7 +148,7 @@ mod tests {
     }
 
     #[test]
-    fn a_set_clock_is_followed_at_once() {
+    fn clock_step_is_applied_immediately() {
         let mut clock = ControlClock::default();
         clock.handle_sample(0, 1_000, 1_000_000);
         clock.handle_sample(10 * SECOND, 10 * SECOND + 100_000, 4_600_000 + 10_000);
@@ -156,29 +157,29 @@ mod tests {
     }
 
     #[test]
-    fn a_restart_dates_only_in_the_same_boot() {
+    fn saved_offset_is_only_restored_in_same_boot() {
         let mut clock = ControlClock::default();
         clock.handle_sample(0, 1_000, 1_000_000);
-        let saved = clock.saved([1; 16], SECOND).expect("dated");
+        let saved = clock.to_saved([1; 16], SECOND).expect("dated");
         let resumed = ControlClock::resume(Some(&saved), &[1; 16]);
         assert_eq!(resumed.control_us(SECOND), clock.control_us(SECOND));
-        assert!(!ControlClock::resume(Some(&saved), &[2; 16]).is_dated());
+        assert!(!ControlClock::resume(Some(&saved), &[2; 16]).is_synced());
     }
 
     proptest! {
         /// The error never exceeds half the shortest round trip, plus rounding and drift.
         #[test]
-        fn the_error_is_bounded(
+        fn offset_error_is_bounded(
             trips in prop::collection::vec((1i64..2_000_000, 0.0f64..1.0), 1..40),
         ) {
             let true_offset = 1_700_000_000_000_000i64;
             let mut clock = ControlClock::default();
             let mut best = i64::MAX;
-            for (index, (trip, share)) in trips.iter().enumerate() {
+            for (index, (rtt, fraction)) in trips.iter().enumerate() {
                 let sent = index as i64 * 10 * SECOND;
-                let read = sent + (*trip as f64 * share) as i64;
-                clock.handle_sample(sent, sent + trip, (read + true_offset) / 1_000);
-                best = best.min(trip / 2);
+                let server_read_at = sent + (*rtt as f64 * fraction) as i64;
+                clock.handle_sample(sent, sent + rtt, (server_read_at + true_offset) / 1_000);
+                best = best.min(rtt / 2);
                 let error = (clock.control_us(sent).expect("dated") - sent - true_offset).abs();
                 let drift = (index as i64 + 1) * 10 * CLOCK_DRIFT_PPM;
                 prop_assert!(error <= best + CLOCK_ROUNDING_US + drift, "{error} {best}");

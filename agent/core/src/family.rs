@@ -9,9 +9,9 @@ use std::net::{IpAddr, Ipv6Addr};
 /// A destination and the source address that this host would use for it. `source` is `None` if
 /// there is no route.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
-pub struct Way {
-    pub to: IpAddr,
-    pub from: Option<IpAddr>,
+pub struct AddressPair {
+    pub destination: IpAddr,
+    pub source: Option<IpAddr>,
 }
 
 /// The default policy table (RFC 6724, section 2.1), as
@@ -29,23 +29,23 @@ const POLICIES: [(Ipv6Addr, u32, u8, u8); 9] = [
 ];
 
 /// Converts an address to the IPv6 form used in the policy table.
-fn mapped(address: IpAddr) -> Ipv6Addr {
+fn to_ipv6(address: IpAddr) -> Ipv6Addr {
     match address {
         IpAddr::V4(address) => address.to_ipv6_mapped(),
         IpAddr::V6(address) => address,
     }
 }
 
-fn policy(address: IpAddr) -> (u8, u8) {
-    let bits = mapped(address).to_bits();
-    let holds = |(prefix, length, ..): &&(Ipv6Addr, u32, u8, u8)| {
+fn precedence_and_label(address: IpAddr) -> (u8, u8) {
+    let bits = to_ipv6(address).to_bits();
+    let matches_prefix = |(prefix, length, ..): &&(Ipv6Addr, u32, u8, u8)| {
         (bits ^ prefix.to_bits()).checked_shr(128 - length).unwrap_or(0) == 0
     };
-    POLICIES.iter().find(holds).map_or((40, 1), |policy| (policy.2, policy.3))
+    POLICIES.iter().find(matches_prefix).map_or((40, 1), |policy| (policy.2, policy.3))
 }
 
 /// Returns `true` if the address has link-local scope (RFC 6724, section 3.1).
-fn is_of_link(address: IpAddr) -> bool {
+fn has_link_local_scope(address: IpAddr) -> bool {
     match address.to_canonical() {
         IpAddr::V4(address) => address.is_loopback() || address.is_link_local(),
         IpAddr::V6(address) => address.is_loopback() || address.is_unicast_link_local(),
@@ -53,15 +53,15 @@ fn is_of_link(address: IpAddr) -> bool {
 }
 
 /// Returns `true` if a host's IPv4 address should be tried before its IPv6 address.
-pub fn ipv4_first(v6: Way, v4: Way) -> bool {
+pub fn prefers_ipv4(v6: AddressPair, v4: AddressPair) -> bool {
     // Apply rules 1, 2, 5 and 6 of RFC 6724, section 6. The higher rank wins.
-    let rank = |way: Way| {
-        let (precedence, label) = policy(way.to);
-        let from = way.from;
+    let rank = |pair: AddressPair| {
+        let (precedence, label) = precedence_and_label(pair.destination);
+        let source = pair.source;
         (
-            from.is_some(),
-            from.is_some_and(|from| is_of_link(from) == is_of_link(way.to)),
-            from.is_some_and(|from| policy(from).1 == label),
+            source.is_some(),
+            source.is_some_and(|source| has_link_local_scope(source) == has_link_local_scope(pair.destination)),
+            source.is_some_and(|source| precedence_and_label(source).1 == label),
             precedence,
         )
     };
@@ -73,26 +73,26 @@ mod tests {
     use super::*;
 
     #[test]
-    fn ipv6_is_first_where_it_leads_there() {
-        let way = |to: &str, from: &str| Way {
-            to: to.parse().expect("an address"),
-            from: from.parse().ok(),
+    fn ipv6_is_preferred_only_with_usable_source_address() {
+        let pair = |to: &str, from: &str| AddressPair {
+            destination: to.parse().expect("an address"),
+            source: from.parse().ok(),
         };
-        let public = way("93.184.215.14", "192.168.1.7");
-        for (v6, v4, ipv4) in [
-            (way("2606:2800::1", "2a02:8070::7"), public, false),
+        let public = pair("93.184.215.14", "192.168.1.7");
+        for (v6, v4, expects_ipv4) in [
+            (pair("2606:2800::1", "2a02:8070::7"), public, false),
             // Containers and home networks often have only a private IPv6 address.
-            (way("2606:2800::1", "fd00::7"), public, true),
-            (way("2606:2800::1", "none"), public, true),
-            (way("2606:2800::1", "fe80::7"), public, true),
-            (way("2606:2800::1", "2a02:8070::7"), way("93.184.215.14", "none"), false),
+            (pair("2606:2800::1", "fd00::7"), public, true),
+            (pair("2606:2800::1", "none"), public, true),
+            (pair("2606:2800::1", "fe80::7"), public, true),
+            (pair("2606:2800::1", "2a02:8070::7"), pair("93.184.215.14", "none"), false),
             // Both destinations are on the private network.
-            (way("fd00::1", "fd00::7"), way("10.0.0.1", "10.0.0.7"), true),
-            (way("::1", "::1"), way("127.0.0.1", "127.0.0.1"), false),
+            (pair("fd00::1", "fd00::7"), pair("10.0.0.1", "10.0.0.7"), true),
+            (pair("::1", "::1"), pair("127.0.0.1", "127.0.0.1"), false),
             // Teredo and 6to4 are the last resort.
-            (way("2001::1", "2001::7"), public, true),
+            (pair("2001::1", "2001::7"), public, true),
         ] {
-            assert_eq!(ipv4_first(v6, v4), ipv4, "{v6:?} {v4:?}");
+            assert_eq!(prefers_ipv4(v6, v4), expects_ipv4, "{v6:?} {v4:?}");
         }
     }
 }

@@ -1,129 +1,129 @@
 //! Limits and timeouts for the agent's core logic.
 
 /// A slot that is overdue by more than this is *late*. Late slots are started at a limited rate.
-pub const LATE_MS: i64 = 1_000;
+pub const LATE_THRESHOLD_MS: i64 = 1_000;
 /// Rate limit for starting late slots, which avoids a burst of checks when the host resumes from
 /// suspend.
-pub const LATE_PER_SECOND: i64 = 50;
+pub const LATE_STARTS_PER_SECOND: i64 = 50;
 /// Deadline for starting all late slots of infrequent monitors (see [`LONG_INTERVAL_MS`]).
 ///
 /// The rate limit is raised if necessary, so that a daily check is not skipped. This is shorter
 /// than [`MAX_SLOT_WAIT_MS`], so that the slots don't expire first.
-pub const LATE_WITHIN_MS: i64 = 15_000;
+pub const CATCH_UP_WINDOW_MS: i64 = 15_000;
 /// A monitor counts as infrequent if its next slot is more than this far away. See
 /// [`CATCH_UP_WINDOW_MS`].
-pub const PATIENT_MS: i64 = 60_000;
+pub const LONG_INTERVAL_MS: i64 = 60_000;
 /// Maximum time that a due slot can wait before it is reported as missed.
 ///
 /// `complete_through` can't advance past the oldest waiting slot, so one slot delays every
 /// monitor's data. This limit plus the longest check timeout is below the 90 s after which a region
 /// is considered to have no data.
-pub const HOLD_MS: i64 = 20_000;
+pub const MAX_SLOT_WAIT_MS: i64 = 20_000;
 /// If time advances by more than this between two scheduler calls, the host was suspended or a
 /// clock was stepped.
-pub const JUMP_MS: i64 = 3_000;
+pub const CLOCK_JUMP_THRESHOLD_MS: i64 = 3_000;
 
 /// A monitor is slow if its last check took longer than this.
-pub const SLOW_MS: i64 = 1_000;
+pub const SLOW_CHECK_THRESHOLD_MS: i64 = 1_000;
 /// Fraction of the concurrency limit that slow monitors may use, in eighths.
-pub const SLOW_EIGHTHS: usize = 6;
+pub const SLOW_QUOTA_EIGHTHS: usize = 6;
 /// Initial number of checks that may start per scheduler tick. The limit then adapts to load.
-pub const STARTS_PER_TURN: usize = 32;
+pub const INITIAL_STARTS_PER_TICK: usize = 32;
 /// Lower bound for the number of checks started per tick. A lower value would starve the agent on a
 /// busy host.
-pub const STARTS_PER_TURN_LEAST: usize = 4;
+pub const MIN_STARTS_PER_TICK: usize = 4;
 /// Upper bound for the number of checks started per tick.
-pub const STARTS_PER_TURN_MOST: usize = 256;
+pub const MAX_STARTS_PER_TICK: usize = 256;
 /// Target delay between spawning checks and their first poll. When it is exceeded, fewer checks
 /// start per tick, so a busy agent converges on this value.
-pub const TURN_US: i64 = 5_000;
+pub const TARGET_TICK_US: i64 = 5_000;
 
 /// Maximum concurrent checks per monitor: a scheduled check and a confirmation check, or two
 /// confirmation checks. The second only starts if the first appears to hang.
-pub const MONITOR_IN_FLIGHT: usize = 2;
+pub const MAX_IN_FLIGHT_PER_MONITOR: usize = 2;
 /// Maximum number of unfinished confirmation rounds. Further orders are rejected.
-pub const ACTIVE_BURSTS: usize = 256;
+pub const MAX_ACTIVE_CONFIRMATIONS: usize = 256;
 /// Maximum number of confirmation order IDs retained for deduplication.
-pub const REMEMBERED_BURSTS: usize = 16_384;
+pub const MAX_SEEN_CONFIRMATIONS: usize = 16_384;
 /// How far a confirmation order's timestamps may be ahead of the agent's clock.
-pub const BURST_SKEW_MS: i64 = 5_000;
+pub const MAX_CONFIRMATION_SKEW_MS: i64 = 5_000;
 
 /// Maximum number of clock samples to retain.
-pub const CLOCK_SAMPLES: usize = 64;
+pub const MAX_CLOCK_SAMPLES: usize = 64;
 /// Clock samples older than this are discarded when a new sample arrives.
-pub const CLOCK_SAMPLE_AGE_US: i64 = 10 * 60 * 1_000_000;
+pub const MAX_CLOCK_SAMPLE_AGE_US: i64 = 10 * 60 * 1_000_000;
 /// Assumed maximum drift between two hosts' clocks, in parts per million.
 pub const CLOCK_DRIFT_PPM: i64 = 100;
 /// Error added to each clock sample because both sides round timestamps to milliseconds.
 pub const CLOCK_ROUNDING_US: i64 = 2_000;
 
 /// Maximum time that a result is buffered before its batch is sealed.
-pub const SEAL_EVERY_MS: i64 = 1_000;
+pub const MAX_BATCH_DELAY_MS: i64 = 1_000;
 /// Maximum time that an urgent result is buffered (see [`crate::batch::Batcher::mark_urgent`]).
 /// Results that arrive in the meantime join the same batch.
-pub const SEAL_NEWS_MS: i64 = 100;
+pub const URGENT_BATCH_DELAY_MS: i64 = 100;
 /// Minimum interval between urgent batches. A large outage produces urgent results continuously,
 /// and the live lane only holds [`MAX_LIVE_BATCHES`] batches.
-pub const SEAL_NEWS_SPACING_MS: i64 = 500;
+pub const MIN_URGENT_BATCH_INTERVAL_MS: i64 = 500;
 /// Delay before retrying when the spool could not accept a batch.
-pub const SEAL_RETRY_MS: i64 = 100;
+pub const SEAL_RETRY_DELAY_MS: i64 = 100;
 /// Interval at which an idle agent sends an empty batch to advance `complete_through`.
-pub const SEAL_EMPTY_EVERY_MS: i64 = 10_000;
+pub const EMPTY_BATCH_INTERVAL_MS: i64 = 10_000;
 /// Maximum number of missed slot ranges per batch.
-pub const BATCH_MISSED: usize = 5_000;
+pub const MAX_MISSED_RANGES_PER_BATCH: usize = 5_000;
 /// Maximum number of buffered missed slot ranges. Beyond this, the oldest are dropped and counted.
-pub const MISSED_RANGES: usize = 100_000;
+pub const MAX_PENDING_MISSED_RANGES: usize = 100_000;
 
 /// Maximum number of unacknowledged batches in the live lane. Further batches go to the backlog.
-pub const LIVE_WAITING: usize = 8;
+pub const MAX_LIVE_BATCHES: usize = 8;
 /// Maximum number of live batches in flight.
 pub const LIVE_WINDOW: usize = 8;
 /// Maximum number of backlog batches in flight, even if the control plane allows more.
 pub const BACKLOG_WINDOW: usize = 32;
 /// Maximum number of empty filler batches used to replace batches that were lost from disk.
-pub const FILL_NUMBERS: u64 = 10_000;
+pub const MAX_FILLER_BATCHES: u64 = 10_000;
 /// Fraction of the spool that routine successes may use, in eighths. The rest is reserved for
 /// failures and gap records.
-pub const SPOOL_PLAIN_EIGHTHS: u64 = 7;
+pub const SPOOL_ROUTINE_QUOTA_EIGHTHS: u64 = 7;
 /// Size at which a spool segment file is rotated.
-pub const SEGMENT_BYTES: u64 = 4 * 1024 * 1024;
+pub const MAX_SEGMENT_BYTES: u64 = 4 * 1024 * 1024;
 
 /// Heartbeat interval used unless the control plane specifies one.
-pub const HEARTBEAT_MS: i64 = 10_000;
+pub const DEFAULT_HEARTBEAT_INTERVAL_MS: i64 = 10_000;
 /// Minimum and maximum heartbeat interval that the agent accepts.
 pub const HEARTBEAT_RANGE_MS: (i64, i64) = (500, 60_000);
 /// Number of unanswered heartbeats after which the connection is closed.
-pub const HEARTBEATS_UNANSWERED: usize = 3;
+pub const MAX_UNANSWERED_HEARTBEATS: usize = 3;
 /// How long the agent waits for a response to its `Hello`.
-pub const WELCOME_WITHIN_MS: i64 = 10_000;
+pub const WELCOME_TIMEOUT_MS: i64 = 10_000;
 /// How long a lane pauses after a batch is permanently rejected.
-pub const REFUSED_PAUSE_MS: i64 = 60_000;
+pub const REJECTED_BACKOFF_MS: i64 = 60_000;
 /// Minimum and maximum time that a lane pauses when the control plane is busy.
-pub const BUSY_PAUSE_MS: (i64, i64) = (50, 60_000);
+pub const BUSY_BACKOFF_RANGE_MS: (i64, i64) = (50, 60_000);
 /// How long a lane pauses after sending a batch with an unexpected sequence number.
-pub const WRONG_NUMBER_PAUSE_MS: i64 = 200;
+pub const SEQUENCE_MISMATCH_BACKOFF_MS: i64 = 200;
 
 /// A connection is considered stalled if no packet arrives for this long after a frame is sent.
-pub const SILENT_MS: i64 = 5_000;
+pub const SILENCE_TIMEOUT_MS: i64 = 5_000;
 /// A connection is considered stalled if batches are in flight for this long without any
 /// acknowledgement.
-pub const UNACKNOWLEDGED_MS: i64 = 15_000;
+pub const ACK_TIMEOUT_MS: i64 = 15_000;
 /// Delay between connection attempts to successive addresses.
-pub const ATTEMPTS_APART_MS: i64 = 500;
+pub const CONNECT_STAGGER_MS: i64 = 500;
 /// How long to try only QUIC before also trying WebSocket.
-pub const FALL_BACK_AFTER_MS: i64 = 3_000;
+pub const FALLBACK_DELAY_MS: i64 = 3_000;
 /// A session that lasts this long resets the reconnect backoff.
 pub const SESSION_STABLE_MS: i64 = 30_000;
 /// How often a stalled session looks for another route.
-pub const SEARCH_EVERY_MS: i64 = 5_000;
+pub const FAILOVER_INTERVAL_MS: i64 = 5_000;
 /// How often a healthy session tries to move to a preferred route.
-pub const RETURN_EVERY_MS: i64 = 15_000;
+pub const FAILBACK_INTERVAL_MS: i64 = 15_000;
 /// Initial and maximum time for which a route is avoided after it stops responding.
-pub const AVOID_MS: (i64, i64) = (15_000, 3_600_000);
+pub const ROUTE_PENALTY_RANGE_MS: (i64, i64) = (15_000, 3_600_000);
 /// Initial time for which a route is avoided after its batches go unacknowledged.
-pub const AVOID_UNACKNOWLEDGED_MS: i64 = 300_000;
+pub const ACK_TIMEOUT_PENALTY_MS: i64 = 300_000;
 /// A session that lasts this long resets its route's stall count.
 pub const ROUTE_STABLE_MS: i64 = 120_000;
 
 /// Regex step budget for matching all headers of one response. A step takes about 30 ns.
-pub const HEADER_STEPS: usize = 1024 * 1024;
+pub const MAX_HEADER_MATCH_STEPS: usize = 1024 * 1024;

@@ -3,7 +3,7 @@
 //! Consecutive slots are stored as ranges, so if 10,000 monitors miss an hour, that takes 10,000
 //! ranges instead of up to 36 million entries.
 
-use crate::limits::MISSED_RANGES;
+use crate::limits::MAX_PENDING_MISSED_RANGES;
 use hyperverge_protocol::wire;
 use std::collections::BTreeMap;
 use uuid::Uuid;
@@ -45,7 +45,7 @@ impl MissedReason {
 
 /// A range of missed slots, `first..=last`, for one monitor revision.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
-pub struct Missed {
+pub struct MissedRange {
     pub monitor: Uuid,
     pub revision: u64,
     pub first: i64,
@@ -53,78 +53,78 @@ pub struct Missed {
     pub reason: MissedReason,
 }
 
-impl Missed {
-    pub fn one(monitor: Uuid, revision: u64, slot: i64, reason: MissedReason) -> Self {
+impl MissedRange {
+    pub fn single(monitor: Uuid, revision: u64, slot: i64, reason: MissedReason) -> Self {
         Self { monitor, revision, first: slot, last: slot, reason }
     }
 
     /// Returns the number of slots in the range.
-    pub fn slots(&self) -> u64 {
+    pub fn slot_count(&self) -> u64 {
         self.last.abs_diff(self.first).saturating_add(1)
     }
 }
 
 /// Monitor ID, revision and reason. Only ranges with the same key can be merged.
-type Kind = (Uuid, u64, MissedReason);
+type MergeKey = (Uuid, u64, MissedReason);
 
 /// A queue of missed slots waiting to be batched, oldest first. Adjacent ranges are merged.
 #[derive(Debug, Default)]
 pub struct MissedRanges {
-    by_age: BTreeMap<u64, Missed>,
+    ranges: BTreeMap<u64, MissedRange>,
     /// The ID of the latest range for each key, which subsequent slots may extend.
-    newest: BTreeMap<Kind, u64>,
-    next: u64,
-    forgotten: u64,
+    latest_by_key: BTreeMap<MergeKey, u64>,
+    next_id: u64,
+    dropped_slots: u64,
 }
 
 impl MissedRanges {
     /// Adds a range, merging it into the latest range with the same key if they are adjacent.
-    pub fn add(&mut self, missed: Missed) {
-        let kind = kind(&missed);
-        let newest = self.newest.get(&kind).and_then(|age| self.by_age.get_mut(age));
-        match newest {
+    pub fn add(&mut self, missed: MissedRange) {
+        let key = merge_key(&missed);
+        let latest = self.latest_by_key.get(&key).and_then(|id| self.ranges.get_mut(id));
+        match latest {
             Some(range) if range.last.checked_add(1) == Some(missed.first) => {
                 range.last = missed.last;
             }
             _ => {
-                self.newest.insert(kind, self.next);
-                self.by_age.insert(self.next, missed);
-                self.next += 1;
+                self.latest_by_key.insert(key, self.next_id);
+                self.ranges.insert(self.next_id, missed);
+                self.next_id += 1;
             }
         }
-        if self.by_age.len() > MISSED_RANGES {
-            self.forgotten += self.pop().map_or(0, |oldest| oldest.slots());
+        if self.ranges.len() > MAX_PENDING_MISSED_RANGES {
+            self.dropped_slots += self.pop().map_or(0, |oldest| oldest.slot_count());
         }
     }
 
-    fn pop(&mut self) -> Option<Missed> {
-        let (age, oldest) = self.by_age.pop_first()?;
-        if self.newest.get(&kind(&oldest)) == Some(&age) {
-            self.newest.remove(&kind(&oldest));
+    fn pop(&mut self) -> Option<MissedRange> {
+        let (id, oldest) = self.ranges.pop_first()?;
+        if self.latest_by_key.get(&merge_key(&oldest)) == Some(&id) {
+            self.latest_by_key.remove(&merge_key(&oldest));
         }
         Some(oldest)
     }
 
     /// Removes and returns up to `limit` ranges, oldest first.
-    pub fn take(&mut self, most: usize) -> Vec<Missed> {
-        std::iter::from_fn(|| self.pop()).take(most).collect()
+    pub fn take(&mut self, limit: usize) -> Vec<MissedRange> {
+        std::iter::from_fn(|| self.pop()).take(limit).collect()
     }
 
     pub fn len(&self) -> usize {
-        self.by_age.len()
+        self.ranges.len()
     }
 
     pub fn is_empty(&self) -> bool {
-        self.by_age.is_empty()
+        self.ranges.is_empty()
     }
 
     /// Returns the number of slots dropped because of overflow since the last call.
-    pub fn take_forgotten(&mut self) -> u64 {
-        std::mem::take(&mut self.forgotten)
+    pub fn take_dropped_count(&mut self) -> u64 {
+        std::mem::take(&mut self.dropped_slots)
     }
 }
 
-fn kind(missed: &Missed) -> Kind {
+fn merge_key(missed: &MissedRange) -> MergeKey {
     (missed.monitor, missed.revision, missed.reason)
 }
 
@@ -133,17 +133,17 @@ mod tests {
     use super::*;
 
     #[test]
-    fn neighbours_become_one_range() {
+    fn adjacent_slots_merge_into_one_range() {
         let mut ranges = MissedRanges::default();
         let (a, b) = (Uuid::from_u128(1), Uuid::from_u128(2));
         for slot in [1, 2, 3, 7] {
-            ranges.add(Missed::one(b, 1, slot, MissedReason::Overload));
-            ranges.add(Missed::one(a, 1, slot, MissedReason::Suspend));
+            ranges.add(MissedRange::single(b, 1, slot, MissedReason::Overload));
+            ranges.add(MissedRange::single(a, 1, slot, MissedReason::Suspend));
         }
         assert_eq!(ranges.len(), 4);
         let first = ranges.take(3);
         assert_eq!(
-            first.iter().map(|m| (m.monitor, m.first, m.last)).collect::<Vec<_>>(),
+            first.iter().map(|range| (range.monitor, range.first, range.last)).collect::<Vec<_>>(),
             [(b, 1, 3), (a, 1, 3), (b, 7, 7)]
         );
         assert_eq!(ranges.take(9).len(), 1);
@@ -151,14 +151,14 @@ mod tests {
     }
 
     #[test]
-    fn the_oldest_are_forgotten_and_counted() {
+    fn overflow_drops_and_counts_oldest_ranges() {
         let mut ranges = MissedRanges::default();
         let monitor = |slot: i64| Uuid::from_u128(u128::MAX - slot.unsigned_abs() as u128);
-        for slot in 0..MISSED_RANGES as i64 + 5 {
-            ranges.add(Missed::one(monitor(slot), 1, slot, MissedReason::Overload));
+        for slot in 0..MAX_PENDING_MISSED_RANGES as i64 + 5 {
+            ranges.add(MissedRange::single(monitor(slot), 1, slot, MissedReason::Overload));
         }
-        assert_eq!((ranges.len(), ranges.take_forgotten()), (MISSED_RANGES, 5));
-        assert_eq!(ranges.take_forgotten(), 0);
+        assert_eq!((ranges.len(), ranges.take_dropped_count()), (MAX_PENDING_MISSED_RANGES, 5));
+        assert_eq!(ranges.take_dropped_count(), 0);
         assert_eq!(ranges.take(1)[0].first, 5, "the first five are gone");
     }
 }

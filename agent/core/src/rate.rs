@@ -7,33 +7,33 @@ const MINUTE_US: i64 = 60_000_000;
 /// Limits the number of checks per minute for each target. The whole allowance may be used in one
 /// burst.
 #[derive(Debug)]
-pub struct TargetRate {
+pub struct TargetRateLimiter {
     /// The time needed to replenish the allowance for one check.
     cost_us: i64,
     /// When each target's allowance will be fully replenished.
     full_at_us: BTreeMap<String, i64>,
-    pruned_us: i64,
+    last_pruned_us: i64,
 }
 
-impl TargetRate {
+impl TargetRateLimiter {
     pub fn new(per_minute: u32) -> Self {
         let cost_us = MINUTE_US / i64::from(per_minute.max(1));
-        Self { cost_us, full_at_us: BTreeMap::new(), pruned_us: 0 }
+        Self { cost_us, full_at_us: BTreeMap::new(), last_pruned_us: 0 }
     }
 
     /// Records a check of `host`, or returns `false` if it would exceed the limit.
-    pub fn admit(&mut self, host: &str, now_us: i64) -> bool {
-        if now_us - self.pruned_us >= MINUTE_US {
+    pub fn try_acquire(&mut self, host: &str, now_us: i64) -> bool {
+        if now_us - self.last_pruned_us >= MINUTE_US {
             self.full_at_us.retain(|_, full_at| *full_at > now_us);
-            self.pruned_us = now_us;
+            self.last_pruned_us = now_us;
         }
         let full_at = self.full_at_us.entry(host.to_owned()).or_insert(now_us);
         let next = (*full_at).max(now_us) + self.cost_us;
-        let fits = next - now_us <= MINUTE_US;
-        if fits {
+        let is_allowed = next - now_us <= MINUTE_US;
+        if is_allowed {
             *full_at = next;
         }
-        fits
+        is_allowed
     }
 }
 
@@ -42,11 +42,11 @@ mod tests {
     use super::*;
 
     #[test]
-    fn each_target_has_its_own_allowance() {
-        let mut rate = TargetRate::new(6);
-        assert_eq!((0..10).filter(|_| rate.admit("a", 0)).count(), 6);
-        assert!(rate.admit("b", 0));
-        let each_second = (1..=600).filter(|second| rate.admit("a", second * 1_000_000));
-        assert_eq!(each_second.count(), 60);
+    fn rate_limit_is_per_target() {
+        let mut limiter = TargetRateLimiter::new(6);
+        assert_eq!((0..10).filter(|_| limiter.try_acquire("a", 0)).count(), 6);
+        assert!(limiter.try_acquire("b", 0));
+        let allowed = (1..=600).filter(|second| limiter.try_acquire("a", second * 1_000_000));
+        assert_eq!(allowed.count(), 60);
     }
 }

@@ -4,12 +4,12 @@ use crate::limits::SESSION_STABLE_MS;
 
 /// Reconnect backoff state. All times are from the boot clock.
 #[derive(Debug, Default)]
-pub struct Reconnects {
+pub struct ReconnectBackoff {
     failures: u32,
     established_ms: Option<i64>,
 }
 
-impl Reconnects {
+impl ReconnectBackoff {
     pub fn handle_established(&mut self, now_ms: i64) {
         self.established_ms = Some(now_ms);
     }
@@ -28,10 +28,10 @@ impl Reconnects {
     }
 
     /// Returns the zero-based attempt number for computing the backoff delay, and increments it.
-    pub fn next_wait(&mut self) -> u32 {
-        let number = self.failures;
-        self.failures = number.saturating_add(1);
-        number
+    pub fn next_attempt(&mut self) -> u32 {
+        let attempt = self.failures;
+        self.failures = attempt.saturating_add(1);
+        attempt
     }
 }
 
@@ -39,20 +39,20 @@ impl Reconnects {
 mod tests {
     use super::*;
 
-    fn wait_after_session(reconnects: &mut Reconnects, length_ms: i64, stores: bool) -> u32 {
-        reconnects.handle_established(0);
-        if stores {
-            reconnects.handle_acknowledged();
+    fn attempt_after_session(backoff: &mut ReconnectBackoff, length_ms: i64, was_acknowledged: bool) -> u32 {
+        backoff.handle_established(0);
+        if was_acknowledged {
+            backoff.handle_acknowledged();
         }
-        reconnects.handle_disconnected(length_ms);
-        reconnects.next_wait()
+        backoff.handle_disconnected(length_ms);
+        backoff.next_attempt()
     }
 
     #[test]
-    fn only_short_sessions_without_results_lengthen_the_wait() {
-        let mut reconnects = Reconnects::default();
+    fn backoff_grows_only_after_short_unacknowledged_sessions() {
+        let mut backoff = ReconnectBackoff::default();
         let sessions = [(1, false), (1, false), (1, true), (1, false), (SESSION_STABLE_MS, false)];
-        let waits = sessions.map(|(ms, stores)| wait_after_session(&mut reconnects, ms, stores));
-        assert_eq!(waits, [0, 1, 0, 1, 0]);
+        let attempts = sessions.map(|(ms, was_acknowledged)| attempt_after_session(&mut backoff, ms, was_acknowledged));
+        assert_eq!(attempts, [0, 1, 0, 1, 0]);
     }
 }

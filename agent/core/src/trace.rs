@@ -23,8 +23,8 @@ pub fn is_complete(replies: &[Option<Reply>]) -> bool {
 ///
 /// Addresses that `egress` doesn't allow are hidden, because they would reveal the host's internal
 /// network.
-pub fn answer(replies: &[Option<Reply>], egress: &EgressPolicy) -> TraceAnswer {
-    let (mut hops, mut known, mut end) = (Vec::new(), 0, TraceEnd::NoAnswer);
+pub fn build_result(replies: &[Option<Reply>], egress: &EgressPolicy) -> TraceAnswer {
+    let (mut hops, mut responding_len, mut end) = (Vec::new(), 0, TraceEnd::NoAnswer);
     let mut previous = None;
     for reply in replies {
         let Some(reply) = reply else {
@@ -34,10 +34,10 @@ pub fn answer(replies: &[Option<Reply>], egress: &EgressPolicy) -> TraceAnswer {
         // Avoid listing a router twice if it reports TTL expiry for one packet and rejects the
         // next.
         if reply.end.is_none() || previous != Some(reply.from) {
-            let is_shown = egress.check_address(reply.from).is_ok();
-            let address = if is_shown { reply.from.to_string() } else { String::new() };
+            let is_allowed = egress.check_address(reply.from).is_ok();
+            let address = if is_allowed { reply.from.to_string() } else { String::new() };
             hops.push(Hop { address, round_trip_us: Some(reply.round_trip_us) });
-            known = hops.len();
+            responding_len = hops.len();
         }
         previous = Some(reply.from);
         if let Some(reached) = reply.end {
@@ -45,7 +45,7 @@ pub fn answer(replies: &[Option<Reply>], egress: &EgressPolicy) -> TraceAnswer {
             break;
         }
     }
-    hops.truncate(known);
+    hops.truncate(responding_len);
     TraceAnswer { hops, end: end.into(), ..TraceAnswer::default() }
 }
 
@@ -58,18 +58,18 @@ mod tests {
         Some(Reply { from: from.parse().ok()?, round_trip_us: 7, end })
     }
 
-    fn shown(replies: &[Option<Reply>]) -> (String, TraceEnd) {
-        let answer = answer(replies, &EgressPolicy::default());
-        let hops = answer.hops.iter().map(|hop| match (hop.address.as_str(), hop.round_trip_us) {
+    fn format_trace(replies: &[Option<Reply>]) -> (String, TraceEnd) {
+        let result = build_result(replies, &EgressPolicy::default());
+        let hops = result.hops.iter().map(|hop| match (hop.address.as_str(), hop.round_trip_us) {
             (_, None) => "*",
             ("", _) => "hidden",
             (address, _) => address,
         });
-        (hops.collect::<Vec<_>>().join(" "), answer.end())
+        (hops.collect::<Vec<_>>().join(" "), result.end())
     }
 
     #[test]
-    fn path_ends_at_the_first_final_reply_or_the_last_router() {
+    fn trace_ends_at_first_final_reply_or_last_router() {
         let (router, target) = (reply("1.1.1.1", None), reply("9.9.9.9", Some(Connected)));
         let rejection = reply("1.1.1.1", Some(Unreachable));
         for (replies, hops, end) in [
@@ -79,12 +79,12 @@ mod tests {
             (vec![router, None, rejection], "1.1.1.1", Unreachable),
             (vec![reply("10.0.0.1", None), target], "hidden 9.9.9.9", Connected),
         ] {
-            assert_eq!(shown(&replies), (hops.to_owned(), end));
+            assert_eq!(format_trace(&replies), (hops.to_owned(), end));
         }
     }
 
     #[test]
-    fn trace_waits_for_routers_that_answer_later_than_the_target() {
+    fn trace_is_incomplete_until_earlier_hops_reply() {
         let (router, target) = (reply("1.1.1.1", None), reply("9.9.9.9", Some(Connected)));
         assert!(is_complete(&[router, target, None]));
         assert!(!is_complete(&[None, target]));

@@ -14,7 +14,7 @@ mod tests;
 use crate::limits::TIME_MS;
 use bytes::Bytes;
 use ed25519_dalek::VerifyingKey;
-use hyperverge_agent_core::schedule::Burst;
+use hyperverge_agent_core::schedule::ConfirmationRound;
 use hyperverge_protocol::envelope::{self, EnvelopeError, Purpose};
 use hyperverge_protocol::identity::AgentId;
 use hyperverge_protocol::limits::{INTERVAL_MAX, INTERVAL_MIN, MAX_SET_PART_BYTES, MAX_SET_PARTS};
@@ -148,7 +148,7 @@ impl Assembler {
     }
 
     /// Verifies an order for confirmation checks.
-    pub fn open_burst(&self, envelope: &Envelope) -> Result<Burst, OrderError> {
+    pub fn open_burst(&self, envelope: &Envelope) -> Result<ConfirmationRound, OrderError> {
         order::open_burst(envelope, &self.keys, &self.agent_id)
     }
 

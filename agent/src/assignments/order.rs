@@ -5,7 +5,7 @@
 
 use bytes::Bytes;
 use ed25519_dalek::VerifyingKey;
-use hyperverge_agent_core::schedule::Burst;
+use hyperverge_agent_core::schedule::ConfirmationRound;
 use hyperverge_protocol::envelope::{self, EnvelopeError, Purpose};
 use hyperverge_protocol::identity::AgentId;
 use hyperverge_protocol::wire::{BurstOrder, Envelope, TraceOrder, TrialOrder};
@@ -40,15 +40,15 @@ pub(super) fn open_burst(
     envelope: &Envelope,
     keys: &[VerifyingKey],
     agent: &AgentId,
-) -> Result<Burst, OrderError> {
+) -> Result<ConfirmationRound, OrderError> {
     let order: BurstOrder = believed(Purpose::BurstOrder, envelope, keys)?;
     addressed(&order.agent_id, agent)?;
-    Ok(Burst {
+    Ok(ConfirmationRound {
         id: id(&order.burst_id)?,
         monitor: id(&order.monitor_id)?,
         revision: order.revision,
-        failures: order.failures,
-        asked_ms: order.asked_ms,
+        max_failures: order.failures,
+        requested_at_ms: order.asked_ms,
         expires_ms: order.expires_ms,
     })
 }

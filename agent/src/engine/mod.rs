@@ -27,9 +27,9 @@ use crate::status::Status;
 use crate::{clock, durable, limits};
 use hyperverge_agent_core::batch::Batcher;
 use hyperverge_agent_core::clock::{ControlClock, SavedOffset};
-use hyperverge_agent_core::limits::JUMP_MS;
-use hyperverge_agent_core::missed::{Missed, MissedReason};
-use hyperverge_agent_core::schedule::{Burst, BurstRefusal, Caps, Effect, Now, Resume, Schedule};
+use hyperverge_agent_core::limits::CLOCK_JUMP_THRESHOLD_MS;
+use hyperverge_agent_core::missed::{MissedRange, MissedReason};
+use hyperverge_agent_core::schedule::{ConfirmationRound, ConfirmationError, ConcurrencyLimits, Effect, Now, ResumeState, Schedule};
 use hyperverge_protocol::wire::{TraceOrder, agent_frame};
 use std::path::PathBuf;
 use std::sync::Arc;
@@ -45,7 +45,7 @@ pub enum Input {
     /// A verified and saved assignment set, with its age.
     Set(Arc<HeldSet>, Life),
     /// A verified order for confirmation checks.
-    Burst(Burst),
+    Burst(ConfirmationRound),
     /// An order for a test run, and the channel for its result.
     Trial(Trial, mpsc::Sender<agent_frame::Body>),
     /// A verified order for a traceroute, and the channel for its result.
@@ -65,10 +65,10 @@ pub struct Surroundings {
     pub state_dir: PathBuf,
     pub boot_id: [u8; 16],
     pub spool: Spool,
-    pub resume: Resume,
+    pub resume: ResumeState,
     pub metrics: Arc<Metrics>,
     pub status: Arc<Status>,
-    pub caps: Caps,
+    pub caps: ConcurrencyLimits,
 }
 
 /// Runs scheduled checks and spools their results. See the module documentation.
@@ -87,7 +87,7 @@ pub struct Engine<P: Prober> {
     /// The latest set that arrived while another set was being prepared.
     next_set: Option<(Arc<HeldSet>, Life)>,
     /// Confirmation orders deferred because their monitor may be in the set being prepared.
-    bursts_waiting: Vec<Burst>,
+    bursts_waiting: Vec<ConfirmationRound>,
     /// Limits concurrent test runs.
     trials: Arc<Semaphore>,
     /// Limits concurrent traceroutes.
@@ -122,7 +122,7 @@ impl<P: Prober> Engine<P> {
         control.offset_us().into_iter().for_each(|offset_us| prober.handle_offset(offset_us));
         // The resume state is in control plane time, so it can't be used until the clock is
         // synchronised.
-        let resume = if control.is_dated() { around.resume.clone() } else { Resume::default() };
+        let resume = if control.is_synced() { around.resume.clone() } else { ResumeState::default() };
         Self {
             runner: Runner::new(prober.clone(), results_tx, around.metrics.clone()),
             prober,
@@ -194,9 +194,9 @@ impl<P: Prober> Engine<P> {
         }
         let took = self.turn.end();
         if let Some(elapsed) = took
-            && self.schedule.is_held()
+            && self.schedule.is_throttled()
         {
-            self.schedule.handle_turn(i64::try_from(elapsed.as_micros()).unwrap_or(i64::MAX));
+            self.schedule.record_tick_duration(i64::try_from(elapsed.as_micros()).unwrap_or(i64::MAX));
         }
         self.schedule.handle_timeout(now);
     }
@@ -204,7 +204,7 @@ impl<P: Prober> Engine<P> {
     /// Returns `true` if checks are ready to start as soon as the current tick ends.
     fn is_blocked(&self, now: Now) -> bool {
         let is_due = || self.schedule.next_wakeup().is_some_and(|at| at <= now.control_ms);
-        self.schedule.is_held() || (self.turn.is_under_way() && is_due())
+        self.schedule.is_throttled() || (self.turn.is_under_way() && is_due())
     }
 
     fn now(&self) -> Now {
@@ -247,12 +247,12 @@ impl<P: Prober> Engine<P> {
         self.around.status.probes_in_flight.store(running as u32, Relaxed);
     }
 
-    fn missed(&mut self, missed: Missed, boot_ms: i64) {
+    fn missed(&mut self, missed: MissedRange, boot_ms: i64) {
         let reason = missed.reason.as_str();
-        self.around.metrics.missed_slots_total.with_label_values(&[reason]).inc_by(missed.slots());
+        self.around.metrics.missed_slots_total.with_label_values(&[reason]).inc_by(missed.slot_count());
         // Before clock synchronisation, slot numbers are relative to boot and meaningless to the
         // control plane.
-        if self.clock.is_dated() {
+        if self.clock.is_synced() {
             self.batcher.handle_missed(missed, boot_ms);
         }
     }
@@ -260,7 +260,7 @@ impl<P: Prober> Engine<P> {
     fn finished(&mut self, finished: Finished) {
         let now = self.now();
         let Finished { ticket, outcome, row, bytes, undated } = finished;
-        if self.batcher.waiting_rows() >= limits::ROWS_WAITING {
+        if self.batcher.pending_rows() >= limits::ROWS_WAITING {
             self.around
                 .metrics
                 .spool
@@ -272,8 +272,8 @@ impl<P: Prober> Engine<P> {
         }
 
         self.batcher.handle_row(row, bytes, undated, now.boot_ms);
-        if self.schedule.is_news(ticket, outcome) {
-            self.batcher.handle_news(now.boot_ms);
+        if self.schedule.is_urgent(ticket, outcome) {
+            self.batcher.mark_urgent(now.boot_ms);
         }
         self.schedule.handle_finished(ticket, outcome, now);
     }
@@ -285,9 +285,9 @@ impl<P: Prober> Engine<P> {
             return;
         }
 
-        let dated = self.clock.is_dated();
+        let dated = self.clock.is_synced();
         let through = if dated { self.schedule.complete_through(now.control_ms) } else { None };
-        let forgotten = self.batcher.take_forgotten();
+        let forgotten = self.batcher.take_dropped_count();
         self.around.metrics.missed_slots_forgotten_total.inc_by(forgotten);
         let drafts = self.batcher.take(through, now.boot_ms);
         if drafts.is_empty() {
@@ -299,7 +299,7 @@ impl<P: Prober> Engine<P> {
         match self.around.spool.seal(request) {
             Ok(answer) => self.sealing = Some(answer),
             // The spool thread is busy, so retry later.
-            Err(request) => self.batcher.handle_put_back(request.drafts, now.boot_ms),
+            Err(request) => self.batcher.requeue(request.drafts, now.boot_ms),
         }
     }
 
@@ -335,20 +335,20 @@ impl<P: Prober> Engine<P> {
 
     /// Schedules a confirmation round. Orders are ignored until the clock is synchronised, because
     /// their expiry can't be checked.
-    fn take_burst(&mut self, burst: Burst) {
-        if !self.clock.is_dated() {
+    fn take_burst(&mut self, burst: ConfirmationRound) {
+        if !self.clock.is_synced() {
             return;
         }
 
         let now = self.now();
-        let became = match self.schedule.handle_burst(burst, now) {
+        let became = match self.schedule.handle_confirmation(burst, now) {
             Ok(()) => BURST_TAKEN,
-            Err(BurstRefusal::NotHeld) if self.may_hold_soon() => {
+            Err(ConfirmationError::NotHeld) if self.may_hold_soon() => {
                 self.bursts_waiting.push(burst);
                 return;
             }
             Err(refusal) => {
-                let (Burst { id, monitor, revision, .. }, reason) = (burst, refusal.as_str());
+                let (ConfirmationRound { id, monitor, revision, .. }, reason) = (burst, refusal.as_str());
                 info!(burst = %id, %monitor, revision, reason, "dropped an order for confirmation checks");
                 reason
             }
@@ -374,7 +374,7 @@ impl<P: Prober> Engine<P> {
                 self.apply_set();
                 self.persist();
             }
-            Some(before) if before.abs_diff(after) > JUMP_MS.unsigned_abs() * 1_000 => {
+            Some(before) if before.abs_diff(after) > CLOCK_JUMP_THRESHOLD_MS.unsigned_abs() * 1_000 => {
                 warn!(step_ms = (after - before) / 1_000, "control-plane time has stepped");
                 self.persist();
             }
@@ -425,7 +425,7 @@ impl<P: Prober> Engine<P> {
     fn persist(&mut self) {
         let boot_us = clock::boot_us();
         self.persisted_ms = boot_us / 1_000;
-        let saved = self.clock.saved(self.around.boot_id, boot_us);
+        let saved = self.clock.to_saved(self.around.boot_id, boot_us);
         let life = self.set.as_ref().map(|(_, life)| life.at(self.around.boot_id, boot_us / 1_000));
         let state_dir = self.around.state_dir.clone();
 

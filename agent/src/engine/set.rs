@@ -9,7 +9,7 @@ use crate::assignments::store::Life;
 use crate::assignments::{HeldAssignment, HeldSet};
 use crate::clock;
 use crate::runner::{Check, Prober};
-use hyperverge_agent_core::schedule::Assigned;
+use hyperverge_agent_core::schedule::AssignedMonitor;
 use hyperverge_protocol::trace_context::TraceSeed;
 use std::collections::BTreeMap;
 use std::sync::Arc;
@@ -187,7 +187,7 @@ impl<P: Prober> Engine<P> {
         self.preparing = None;
         self.next_set = None;
         self.bursts_waiting.clear();
-        self.schedule.replace(Vec::new(), i64::MIN, i64::MIN, self.now());
+        self.schedule.set_assignments(Vec::new(), i64::MIN, i64::MIN, self.now());
         self.checks = Arc::default();
         self.around.status.set_version.store(0, Relaxed);
         self.around.status.monitors.store(0, Relaxed);
@@ -198,7 +198,7 @@ impl<P: Prober> Engine<P> {
     /// synchronised.
     pub(super) fn apply_set(&mut self) {
         let Some((set, life)) = &self.set else { return };
-        let dated = self.clock.is_dated();
+        let dated = self.clock.is_synced();
         let check = |place: &Place| self.checks.get(&(place.monitor, place.revision)).cloned();
         let assigned: Vec<_> = set
             .places
@@ -216,13 +216,13 @@ impl<P: Prober> Engine<P> {
         // Before clock synchronisation, end removed assignments immediately, because no successor
         // continues their boot-relative slots.
         let issued_ms = if dated { set.issued_ms } else { i64::MIN };
-        self.schedule.replace(assigned, issued_ms, expires_boot_ms, now);
+        self.schedule.set_assignments(assigned, issued_ms, expires_boot_ms, now);
         self.drain_effects(now);
 
         self.around.status.set_version.store(version, Relaxed);
         self.around.status.set_expires_boot_ms.store(expires_boot_ms, Relaxed);
         self.around.metrics.assignment_set_version.set(version as i64);
-        let monitors = self.schedule.assignments();
+        let monitors = self.schedule.assignment_count();
         self.around.metrics.assignments.set(monitors as i64);
         self.around.status.monitors.store(monitors as u64, Relaxed);
     }
@@ -232,7 +232,7 @@ impl<P: Prober> Engine<P> {
 ///
 /// If the clock is not synchronised, slots are counted from boot with the same phase, and this
 /// agent runs all of them.
-fn placed<C>(place: &Place, check: C, target: Arc<str>, dated: bool) -> Assigned<C> {
+fn placed<C>(place: &Place, check: C, target: Arc<str>, dated: bool) -> AssignedMonitor<C> {
     let phase = place.anchor_ms.rem_euclid(place.interval_ms);
     let (anchor_ms, first_slot) = if dated {
         (place.anchor_ms, place.first_slot)
@@ -240,7 +240,7 @@ fn placed<C>(place: &Place, check: C, target: Arc<str>, dated: bool) -> Assigned
         let elapsed = clock::boot_ms() - phase;
         (phase, elapsed.div_euclid(place.interval_ms) + 1)
     };
-    Assigned {
+    AssignedMonitor {
         monitor: place.monitor,
         revision: place.revision,
         anchor_ms,

@@ -103,7 +103,7 @@ async fn a_set_of_thousands_is_prepared_beside_the_checks_that_are_due() {
         resume: found.resume,
         metrics,
         status: status.clone(),
-        caps: Caps { in_flight: 100, per_target: 100 },
+        caps: ConcurrencyLimits { in_flight: 100, per_target: 100 },
     };
 
     let prober = Arc::new(Patient::default());

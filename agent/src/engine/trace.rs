@@ -9,7 +9,7 @@ impl<P: Prober> Engine<P> {
     /// Starts a traceroute. Every unexpired order gets a response, even if the traceroute can't
     /// run.
     pub(super) fn take_trace(&mut self, order: TraceOrder, answers: mpsc::Sender<Body>) {
-        if self.clock.is_dated() && self.now().control_ms >= order.expires_ms {
+        if self.clock.is_synced() && self.now().control_ms >= order.expires_ms {
             return;
         }
         let place = self.traces.clone().try_acquire_owned();

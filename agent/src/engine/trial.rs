@@ -18,7 +18,7 @@ impl<P: Prober> Engine<P> {
     /// plane reports that it got no response.
     pub(super) fn take_trial(&mut self, trial: Trial, answers: mpsc::Sender<Body>) {
         let Trial { id, region, spec_json, traceparent, expires_ms, preview } = trial;
-        if self.clock.is_dated() && self.now().control_ms >= expires_ms {
+        if self.clock.is_synced() && self.now().control_ms >= expires_ms {
             return;
         }
         let Ok(place) = self.trials.clone().try_acquire_owned() else {

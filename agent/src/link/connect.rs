@@ -118,7 +118,7 @@ impl Connector {
         attempts: Vec<Attempt>,
         skip: Option<SocketAddr>,
     ) -> Result<Link, ConnectError> {
-        let open = |Attempt { route, after_ms }| {
+        let open = |Attempt { route, delay_ms: after_ms }| {
             (Duration::from_millis(after_ms.unsigned_abs()), self.open(route, skip))
         };
         race(attempts.into_iter().map(open).collect()).await

@@ -15,7 +15,7 @@ use crate::{clock, limits};
 use bytes::Bytes;
 use hyperverge_agent_core::Lane;
 use hyperverge_agent_core::routes::Stall;
-use hyperverge_agent_core::session::{Disconnect, Effect};
+use hyperverge_agent_core::session::{DisconnectReason, Effect};
 use hyperverge_protocol::wire::{Goodbye, Heartbeat, Hello, LaneState, Leaving, agent_frame};
 use hyperverge_protocol::{
     ADDRESSES_CAPABILITY, BURST_CAPABILITY, FIRST_CHECK_CAPABILITY, REDACTION_CAPABILITY,
@@ -34,7 +34,7 @@ const TICK_MS: i64 = 1_000;
 #[derive(Debug, thiserror::Error)]
 pub(super) enum Ended {
     #[error(transparent)]
-    BySession(Disconnect),
+    BySession(DisconnectReason),
     #[error(transparent)]
     Io(#[from] LinkIoError),
     #[error("another route has answered")]
@@ -162,7 +162,7 @@ impl LinkTask {
 
     /// Publishes the number of unacknowledged batches to the agent's status, and returns it.
     pub(super) fn note_waiting(&self) -> usize {
-        let waiting = Lane::ALL.into_iter().map(|lane| self.session.waiting(lane)).sum();
+        let waiting = Lane::ALL.into_iter().map(|lane| self.session.unacked_count(lane)).sum();
         self.status.link().waiting_batches = waiting;
         waiting
     }
@@ -184,7 +184,7 @@ impl LinkTask {
             Effect::SendHello { boot_ms } => Ok(wires.post(self.hello(boot_ms))?),
             Effect::SendHeartbeat { boot_ms } => Ok(wires.post(self.heartbeat(boot_ms))?),
             Effect::SendBatch { lane, number } => self.send_batch(lane, number, wires).await,
-            Effect::Sample { sent_boot_ms, control_ms } => {
+            Effect::ClockSample { sent_boot_ms, control_ms } => {
                 let sent_us = sent_boot_ms.saturating_mul(1_000);
                 let received_us = self.received_us;
                 self.tell(Input::Sample { sent_us, received_us, control_ms }).await
@@ -202,7 +202,7 @@ impl LinkTask {
                 self.handle_working(&wires.route).await;
                 Ok(())
             }
-            Effect::Acknowledged { lane, number, stored, duplicates, refused } => {
+            Effect::Acknowledged { lane, number, stored, duplicates, rejected: refused } => {
                 let stored = Acknowledged { lane, number, stored, duplicates, refused };
                 wires.progress.handle_acknowledged(self.note_waiting() > 0, clock::boot_ms());
                 self.reconnects.handle_acknowledged();
@@ -210,7 +210,7 @@ impl LinkTask {
                 self.spool.acknowledged(stored).await;
                 Ok(())
             }
-            Effect::BatchRefused { lane, number, code, message } => {
+            Effect::BatchRejected { lane, number, code, message } => {
                 error!(
                     lane = lane.as_str(),
                     number,
@@ -252,7 +252,7 @@ impl LinkTask {
         wires: &mut Wires,
     ) -> Result<(), Ended> {
         let Some(envelope) = self.spool.read(lane, number).await else {
-            self.session.handle_lost(lane, number);
+            self.session.handle_batch_lost(lane, number);
             return Ok(());
         };
         debug!(lane = lane.as_str(), number, "batch sent");
@@ -262,8 +262,8 @@ impl LinkTask {
     fn hello(&self, boot_ms: i64) -> agent_frame::Body {
         let lanes = Lane::ALL.map(|lane| LaneState {
             lane: lane.to_wire().into(),
-            next_number: self.session.first_waiting(lane).unwrap_or(self.seen.of(lane)),
-            waiting_batches: self.session.waiting(lane) as u64,
+            next_number: self.session.first_unacked(lane).unwrap_or(self.seen.of(lane)),
+            waiting_batches: self.session.unacked_count(lane) as u64,
         });
         agent_frame::Body::Hello(Hello {
             version: env!("CARGO_PKG_VERSION").to_owned(),

@@ -43,7 +43,7 @@ impl LinkTask {
             Some(control_frame::Body::Acknowledged(ack)) => self.session.handle_acknowledged(&ack),
             Some(control_frame::Body::Refusal(refusal)) => {
                 log_refusal(&refusal);
-                self.session.handle_refusal(&refusal, boot_ms);
+                self.session.handle_rejection(&refusal, boot_ms);
             }
             Some(control_frame::Body::SetManifest(manifest)) => {
                 let taken = self.assembler.handle_manifest(manifest);

@@ -50,7 +50,7 @@ impl LinkTask {
         if search.is_some() {
             return;
         }
-        let attempts = self.routes.search(route, stall, clock::boot_ms());
+        let attempts = self.routes.poll_alternatives(route, stall, clock::boot_ms());
         if attempts.is_empty() {
             return;
         }

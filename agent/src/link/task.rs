@@ -10,9 +10,9 @@ use crate::metrics::Metrics;
 use crate::spool::{Found, Numbers, Spool};
 use crate::status::Status;
 use crate::{clock, limits};
-use hyperverge_agent_core::reconnects::Reconnects;
+use hyperverge_agent_core::reconnects::ReconnectBackoff;
 use hyperverge_agent_core::routes::{Routes, Stall};
-use hyperverge_agent_core::session::{Disconnect, Session};
+use hyperverge_agent_core::session::{DisconnectReason, Session};
 use hyperverge_protocol::backoff::Backoff;
 use hyperverge_protocol::wire::{RefusalCode, agent_frame};
 use std::io;
@@ -67,7 +67,7 @@ pub struct LinkTask {
     pub(super) status: Arc<Status>,
     /// Boot clock time at which the frame being handled arrived.
     pub(super) received_us: i64,
-    pub(super) reconnects: Reconnects,
+    pub(super) reconnects: ReconnectBackoff,
     pub(super) leave_requests: mpsc::Receiver<oneshot::Sender<bool>>,
     /// Whether the control plane accepts reports of the keys that the agent trusts.
     pub(super) may_report_keys: bool,
@@ -105,7 +105,7 @@ impl LinkTask {
             metrics: around.metrics,
             status: around.status,
             received_us: 0,
-            reconnects: Reconnects::default(),
+            reconnects: ReconnectBackoff::default(),
             leave_requests: around.leave_requests,
             may_report_keys: false,
             may_leave: false,
@@ -160,7 +160,7 @@ impl LinkTask {
             if self.reload_keys() {
                 continue;
             }
-            let wait = BACKOFF.delay(self.reconnects.next_wait(), &mut clock::rng()).max(least);
+            let wait = BACKOFF.delay(self.reconnects.next_attempt(), &mut clock::rng()).max(least);
             tokio::select! {
                 () = tokio::time::sleep(wait) => {}
                 () = stop.cancelled() => return,
@@ -183,7 +183,7 @@ impl LinkTask {
             Ended::Moved(_, stall) => *stall,
             // Treat a gateway that closes the session like an unresponsive gateway.
             Ended::BySession(
-                Disconnect::NoWelcome | Disconnect::NoHeartbeatReply | Disconnect::Ended { .. },
+                DisconnectReason::WelcomeTimeout | DisconnectReason::HeartbeatTimeout | DisconnectReason::ClosedByPeer { .. },
             ) => Some(Stall::Silent),
             _ => None,
         };
@@ -199,7 +199,7 @@ impl LinkTask {
     /// Logs why a session ended, and returns the minimum reconnect delay, which is non-zero if an
     /// operator must intervene.
     async fn after(&mut self, ended: &Ended) -> Duration {
-        let Ended::BySession(Disconnect::Rejected { code, message }) = ended else {
+        let Ended::BySession(DisconnectReason::Rejected { code, message }) = ended else {
             warn!(reason = %ended, "session ended");
             self.status.link().error = Some(ended.to_string());
             return Duration::ZERO;

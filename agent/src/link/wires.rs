@@ -5,7 +5,7 @@ use super::connect::{Carrier, Link};
 use super::frames::{self, LinkIoError};
 use crate::{clock, limits};
 use bytes::Bytes;
-use hyperverge_agent_core::routes::{Progress, Route, Stall};
+use hyperverge_agent_core::routes::{StallDetector, Route, Stall};
 use hyperverge_protocol::wire::{ControlFrame, agent_frame};
 use tokio::io::AsyncWriteExt;
 use tokio::sync::mpsc;
@@ -20,7 +20,7 @@ pub(super) struct Wires {
     pub(super) carrier: Carrier,
     pub(super) received: mpsc::Receiver<Received>,
     pub(super) outgoing: mpsc::Sender<Bytes>,
-    pub(super) progress: Progress,
+    pub(super) progress: StallDetector,
     _tasks: [AbortOnDropHandle<()>; 2],
 }
 
@@ -47,7 +47,7 @@ impl Wires {
             let _lost = send.shutdown().await;
         });
         let _tasks = [reader, writer].map(AbortOnDropHandle::new);
-        Self { route, carrier, received, outgoing, progress: Progress::default(), _tasks }
+        Self { route, carrier, received, outgoing, progress: StallDetector::default(), _tasks }
     }
 
     /// Queues a message.

@@ -8,7 +8,7 @@ use super::{CheckId, Prepared, ProbeContext};
 use crate::clock;
 use futures_util::StreamExt;
 use futures_util::stream::FuturesUnordered;
-use hyperverge_agent_core::judge::of_addresses;
+use hyperverge_agent_core::judge::merge_address_results;
 use hyperverge_protocol::duration::Span;
 use hyperverge_protocol::egress::{Destination, parse_endpoint};
 use hyperverge_protocol::limits::MAX_ADDRESSES;
@@ -55,7 +55,7 @@ pub(super) async fn run(
     };
     let checks: FuturesUnordered<_> = addresses.into_iter().map(at).collect();
 
-    let mut whole = of_addresses(checks.collect().await);
+    let mut whole = merge_address_results(checks.collect().await);
     add(&mut whole.phases.resolve, seen.phases.resolve);
     whole
 }

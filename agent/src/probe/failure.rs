@@ -5,7 +5,7 @@
 
 use super::limits;
 use super::tls::TlsOptionsError;
-use hyperverge_agent_core::judge::Judgement;
+use hyperverge_agent_core::judge::Violation;
 use hyperverge_protocol::duration::Span;
 use hyperverge_protocol::failure::{Context, FailureMessage, MessageMetadata};
 use hyperverge_protocol::outcome::{Observation, Outcome, Reason};
@@ -174,8 +174,8 @@ pub fn ignore_if_suspended(judged: Result<(), Failure>, slept: Duration) -> Resu
     Err(Failure::unsupported(Reason::AgentFault, message))
 }
 
-impl From<Judgement> for Failure {
-    fn from(judgement: Judgement) -> Self {
+impl From<Violation> for Failure {
+    fn from(judgement: Violation) -> Self {
         let message = FailureMessage { text: judgement.message, metadata: judgement.metadata };
         Self::new(judgement.outcome, judgement.reason, message)
     }

@@ -34,7 +34,7 @@ impl ProbeContext {
     /// Records a check of `host`, returning an error if it exceeds the per-target rate limit.
     pub(super) fn judge_rate(&self, host: &str) -> Result<(), Failure> {
         let mut rate = self.0.rate.lock().unwrap_or_else(PoisonError::into_inner);
-        if rate.admit(host, clock::boot_us()) {
+        if rate.try_acquire(host, clock::boot_us()) {
             return Ok(());
         }
         let message = format!(

@@ -60,8 +60,8 @@ use deadline::overrun;
 use failure::{Failure, inverted};
 use futures_util::future::BoxFuture;
 use host_rules::HostRules;
-use hyperverge_agent_core::rate::TargetRate;
-use hyperverge_agent_core::secrets::{Secrets, hide_in_preview};
+use hyperverge_agent_core::rate::TargetRateLimiter;
+use hyperverge_agent_core::secrets::{Secrets, redact_preview};
 use hyperverge_protocol::duration::Span;
 use hyperverge_protocol::egress::EgressPolicy;
 use hyperverge_protocol::monitor::{FEATURES, Kind, MonitorSpec};
@@ -132,7 +132,7 @@ struct Shared {
     /// An unrestricted policy, used for the proxy in the agent's own configuration.
     everywhere: EgressPolicy,
     rules: HostRules,
-    rate: Mutex<TargetRate>,
+    rate: Mutex<TargetRateLimiter>,
     resolver: Arc<dyn Resolve>,
     name_servers: dns::NameServers,
     tls: tls::TlsClients,
@@ -158,7 +158,7 @@ impl ProbeContext {
             Arc::new(Shared {
                 egress: settings.egress,
                 everywhere: EgressPolicy::allow_all(),
-                rate: Mutex::new(TargetRate::new(settings.rules.checks_per_minute)),
+                rate: Mutex::new(TargetRateLimiter::new(settings.rules.checks_per_minute)),
                 rules: settings.rules,
                 resolver: settings
                     .resolver
@@ -386,10 +386,10 @@ impl Prepared {
             http.headers.clear();
         }
 
-        self.secrets.hide(&mut seen, &received);
+        self.secrets.redact(&mut seen, &received);
         seen.preview =
             seen.preview.take().zip(self.previewed.as_ref()).map(|(mut preview, spec)| {
-                hide_in_preview(&mut preview, spec, &received);
+                redact_preview(&mut preview, spec, &received);
                 preview
             });
         seen

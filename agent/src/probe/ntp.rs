@@ -14,7 +14,7 @@ use super::race::{Lost, Race};
 use super::route::Route;
 use super::{CheckId, Ended, Probe, ProbeContext, limits};
 use crate::clock;
-use hyperverge_agent_core::judge::{Answer, Judge};
+use hyperverge_agent_core::judge::{ResponseData, Evaluator};
 use hyperverge_protocol::duration::Span;
 use hyperverge_protocol::monitor::MonitorSpec;
 use hyperverge_protocol::outcome::{Observation, Reason};
@@ -41,13 +41,13 @@ pub struct NtpProbe {
     target: Target,
     route: Route,
     options: NtpOptions,
-    judge: Judge,
+    judge: Evaluator,
     timeout: Span,
 }
 
 impl Probe for NtpProbe {
     fn prepare(context: &ProbeContext, spec: &MonitorSpec) -> Result<Self, Failure> {
-        let judge = Judge::new(spec)
+        let judge = Evaluator::new(spec)
             .map_err(|rule| Failure::unsupported(Reason::UnsupportedSpec, rule.to_string()))?;
         Ok(Self {
             target: Target::new(&spec.target, Some(ntp::PORT), &context.0.egress)?,
@@ -126,7 +126,7 @@ impl NtpProbe {
         if let Some((reason, message)) = exceeded(&self.options.expect) {
             return Err(Failure::target(reason, message));
         }
-        self.judge.judge(seen, &Answer::default(), context.0.time.unix_ms())?;
+        self.judge.evaluate(seen, &ResponseData::default(), context.0.time.unix_ms())?;
         match exceeded(&self.options.warn) {
             Some((reason, message)) => Err(Failure::degraded(reason, message)),
             None => Ok(()),

@@ -1,6 +1,6 @@
 //! Orders a name's addresses for connection attempts.
 
-use hyperverge_agent_core::family::{Way, ipv4_first};
+use hyperverge_agent_core::family::{AddressPair, prefers_ipv4};
 use std::net::{IpAddr, Ipv4Addr, Ipv6Addr, SocketAddr, UdpSocket};
 
 /// Port used for route lookups. The value is arbitrary because nothing is sent.
@@ -12,7 +12,7 @@ pub(super) fn in_order(addresses: &[IpAddr]) -> impl Iterator<Item = IpAddr> {
     let mut v6 = addresses.iter().copied().filter(IpAddr::is_ipv6);
     let mut v4 = addresses.iter().copied().filter(IpAddr::is_ipv4);
     let mut turn = match (v6.clone().next(), v4.clone().next()) {
-        (Some(v6), Some(v4)) => ipv4_first(way(v6), way(v4)),
+        (Some(v6), Some(v4)) => prefers_ipv4(way(v6), way(v4)),
         _ => false,
     };
     std::iter::from_fn(move || {
@@ -23,12 +23,12 @@ pub(super) fn in_order(addresses: &[IpAddr]) -> impl Iterator<Item = IpAddr> {
 
 /// Finds the source address for `destination` by connecting a UDP socket, which consults the
 /// routing table without sending anything.
-fn way(to: IpAddr) -> Way {
+fn way(to: IpAddr) -> AddressPair {
     let any: IpAddr =
         if to.is_ipv6() { Ipv6Addr::UNSPECIFIED.into() } else { Ipv4Addr::UNSPECIFIED.into() };
     let from = UdpSocket::bind(SocketAddr::new(any, 0)).and_then(|socket| {
         socket.connect(SocketAddr::new(to, PORT))?;
         socket.local_addr()
     });
-    Way { to, from: from.ok().map(|address| address.ip()) }
+    AddressPair { destination: to, source: from.ok().map(|address| address.ip()) }
 }

@@ -40,7 +40,7 @@ pub async fn run(context: &ProbeContext, target: SocketAddr) -> Result<TraceAnsw
     }
 
     let replies = replies(target).await.map_err(|error| judge_error(target, &error).message)?;
-    Ok(trace::answer(&replies, &context.0.egress))
+    Ok(trace::build_result(&replies, &context.0.egress))
 }
 
 /// Probes the hops in order, pausing briefly after each so that few probes reach the target.

@@ -11,7 +11,7 @@ use super::race::{Lost, Race};
 use super::route::Route;
 use super::{CheckId, Ended, Probe, ProbeContext, limits};
 use crate::clock;
-use hyperverge_agent_core::judge::{Answer, Judge};
+use hyperverge_agent_core::judge::{ResponseData, Evaluator};
 use hyperverge_protocol::duration::Span;
 use hyperverge_protocol::limits::MAX_SAMPLE_BYTES;
 use hyperverge_protocol::monitor::MonitorSpec;
@@ -30,7 +30,7 @@ pub struct UdpProbe {
     question: Vec<u8>,
     /// Bytes that the response must contain. If empty, any response is accepted.
     wanted: Vec<u8>,
-    judge: Judge,
+    judge: Evaluator,
     timeout: Span,
 }
 
@@ -39,7 +39,7 @@ type Answered = (SocketAddr, usize, Duration);
 
 impl Probe for UdpProbe {
     fn prepare(context: &ProbeContext, spec: &MonitorSpec) -> Result<Self, Failure> {
-        let judge = Judge::new(spec)
+        let judge = Evaluator::new(spec)
             .map_err(|rule| Failure::unsupported(Reason::UnsupportedSpec, rule.to_string()))?;
         let bytes = |text: &Option<String>, digits: &Option<String>| {
             let digits = digits.as_ref().and_then(|digits| hex::decode(digits).ok());
@@ -62,7 +62,7 @@ impl Probe for UdpProbe {
         {
             Ok(()) => self
                 .judge
-                .judge(&seen, &Answer::default(), context.0.time.unix_ms())
+                .evaluate(&seen, &ResponseData::default(), context.0.time.unix_ms())
                 .map_err(Failure::from),
             Err(failure) => Err(failure),
         })

@@ -18,9 +18,9 @@ use crate::metrics::Metrics;
 use crate::{durable, limits};
 use bytes::Bytes;
 use hyperverge_agent_core::Lane;
-use hyperverge_agent_core::batch::Draft;
-use hyperverge_agent_core::missed::Missed;
-use hyperverge_agent_core::schedule::Resume;
+use hyperverge_agent_core::batch::DraftBatch;
+use hyperverge_agent_core::missed::MissedRange;
+use hyperverge_agent_core::schedule::ResumeState;
 use hyperverge_agent_core::spool::SpoolLimits;
 use meta::Meta;
 use std::collections::VecDeque;
@@ -43,7 +43,7 @@ pub struct SpoolError {
 /// A request to number, sign and persist draft batches.
 #[derive(Debug)]
 pub struct SealRequest {
-    pub drafts: VecDeque<Draft>,
+    pub drafts: VecDeque<DraftBatch>,
     pub set_version: u64,
     /// Current control plane time, or `None` if the clock offset isn't known yet.
     pub now_ms: Option<i64>,
@@ -53,7 +53,7 @@ pub struct SealRequest {
 #[derive(Debug, Default)]
 pub struct SealReport {
     /// Slots whose rows could not be sealed. A later batch reports them as missed.
-    pub missed: Vec<Missed>,
+    pub missed: Vec<MissedRange>,
 }
 
 /// The control plane's acknowledgement that it has stored a batch.
@@ -103,7 +103,7 @@ pub struct Spool {
 /// The state recovered from disk when the spool is opened.
 #[derive(Debug)]
 pub struct Found {
-    pub resume: Resume,
+    pub resume: ResumeState,
     pub live: Vec<u64>,
     pub backlog: Vec<u64>,
     pub numbers: Numbers,
@@ -150,8 +150,8 @@ impl Spool {
         let found = Found {
             numbers: Numbers { live: next(Lane::Live), backlog: next(Lane::Backlog) },
             resume: recovered.resume.clone(),
-            live: recovered.spool.waiting(Lane::Live).collect(),
-            backlog: recovered.spool.waiting(Lane::Backlog).collect(),
+            live: recovered.spool.unacked_numbers(Lane::Live).collect(),
+            backlog: recovered.spool.unacked_numbers(Lane::Backlog).collect(),
         };
 
         let session = Arc::new(AtomicBool::new(false));

@@ -12,8 +12,8 @@ use super::record::{self, Record};
 use crate::limits;
 use bytes::Bytes;
 use hyperverge_agent_core::Lane;
-use hyperverge_agent_core::schedule::Resume;
-use hyperverge_agent_core::spool::{Sealed, Spool, SpoolLimits};
+use hyperverge_agent_core::schedule::ResumeState;
+use hyperverge_agent_core::spool::{SealedBatch, Spool, SpoolLimits};
 use hyperverge_protocol::wire::{Envelope, ResultBatch};
 use prost::Message;
 use std::fs::OpenOptions;
@@ -26,7 +26,7 @@ use uuid::Uuid;
 #[derive(Debug)]
 pub(super) struct Recovered {
     pub(super) spool: Spool,
-    pub(super) resume: Resume,
+    pub(super) resume: ResumeState,
     pub(super) numbers_known: bool,
     /// Number of corrupt records that were skipped.
     pub(super) corrupt: usize,
@@ -52,7 +52,7 @@ pub(super) fn recover(dir: &Path, limits: SpoolLimits) -> io::Result<Recovered> 
         let segment = read(dir, id)?;
         corrupt += segment.corrupt;
         last_found = id;
-        spool.handle_segment(id, record::FILE_HEAD.len() as u64);
+        spool.add_segment_overhead(id, record::FILE_HEAD.len() as u64);
         for (offset, bytes, record) in segment.records {
             let acknowledged = record.number < known.lane(record.lane).acknowledged_below;
             let sealed = place(&record, id, offset, bytes);
@@ -81,9 +81,9 @@ pub(super) fn recover(dir: &Path, limits: SpoolLimits) -> io::Result<Recovered> 
 }
 
 /// Builds the scheduler's resume state, which identifies the slots that already have results.
-fn resume(spool: &Spool, rows_beyond: &[Record]) -> Resume {
+fn resume(spool: &Spool, rows_beyond: &[Record]) -> ResumeState {
     let through = spool.complete_through_ms();
-    let mut resume = Resume { complete_through_ms: through, ..Resume::default() };
+    let mut resume = ResumeState { complete_through_ms: through, ..ResumeState::default() };
     for record in rows_beyond {
         let Some(batch) = batch_of(&record.envelope) else { continue };
         if batch.undated {
@@ -94,7 +94,7 @@ fn resume(spool: &Spool, rows_beyond: &[Record]) -> Resume {
             if Some(row.due_us / 1_000) > through
                 && let Ok(monitor) = Uuid::from_slice(&row.monitor_id)
             {
-                resume.sealed.insert((monitor, row.revision, row.slot));
+                resume.reported_slots.insert((monitor, row.revision, row.slot));
             }
         }
     }
@@ -107,8 +107,8 @@ pub(super) fn batch_of(envelope: &Bytes) -> Option<ResultBatch> {
     ResultBatch::decode(envelope.payload).ok()
 }
 
-pub(super) fn place(record: &Record, segment: u64, offset: u64, bytes: u64) -> Sealed {
-    Sealed {
+pub(super) fn place(record: &Record, segment: u64, offset: u64, bytes: u64) -> SealedBatch {
+    SealedBatch {
         lane: record.lane,
         number: record.number,
         segment,
@@ -134,7 +134,7 @@ fn segment_ids(dir: &Path) -> io::Result<Vec<u64>> {
 
 fn read(dir: &Path, id: u64) -> io::Result<record::Segment> {
     let path = segment_path(dir, id);
-    let most = hyperverge_agent_core::limits::SEGMENT_BYTES + limits::RECORD_BYTES as u64;
+    let most = hyperverge_agent_core::limits::MAX_SEGMENT_BYTES + limits::RECORD_BYTES as u64;
     let bytes: Bytes = crate::durable::read(&path, most * 2)?.unwrap_or_default().into();
     let segment = record::read_segment(&bytes);
 
@@ -162,5 +162,5 @@ fn read(dir: &Path, id: u64) -> io::Result<record::Segment> {
 
 /// Returns the number of unacknowledged batches in all lanes, for logging.
 pub(super) fn waiting(spool: &Spool) -> usize {
-    Lane::ALL.into_iter().map(|lane| spool.waiting_count(lane)).sum()
+    Lane::ALL.into_iter().map(|lane| spool.unacked_count(lane)).sum()
 }

@@ -28,16 +28,16 @@ fn row(slot: i64, outcome: Outcome, message_bytes: usize) -> ResultRow {
     }
 }
 
-fn draft(rows: Vec<ResultRow>, complete_through_ms: Option<i64>) -> Draft {
+fn draft(rows: Vec<ResultRow>, complete_through_ms: Option<i64>) -> DraftBatch {
     let rows_bytes = rows.iter().map(|row| row.encoded_len() + 8).sum();
-    Draft { rows, rows_bytes, complete_through_ms, ..Draft::default() }
+    DraftBatch { rows, rows_bytes, complete_through_ms, ..DraftBatch::default() }
 }
 
 async fn seal(spool: &Spool, rows: Vec<ResultRow>, through: Option<i64>) -> SealReport {
     seal_all(spool, [draft(rows, through)].into()).await
 }
 
-async fn seal_all(spool: &Spool, drafts: VecDeque<Draft>) -> SealReport {
+async fn seal_all(spool: &Spool, drafts: VecDeque<DraftBatch>) -> SealReport {
     let request = SealRequest { drafts, set_version: 1, now_ms: Some(1) };
     spool.seal(request).expect("room").await.expect("the thread lives")
 }
@@ -77,7 +77,7 @@ async fn sealed_bytes_are_the_same_after_a_restart() {
     let (spool, found, _) = open(dir.path(), ROOMY);
     assert_eq!((found.live, found.backlog), (vec![1], vec![1]));
     assert_eq!(found.resume.complete_through_ms, Some(4_500));
-    assert_eq!(found.resume.sealed, BTreeSet::from([(Uuid::from_u128(1), 1, 6)]));
+    assert_eq!(found.resume.reported_slots, BTreeSet::from([(Uuid::from_u128(1), 1, 6)]));
     assert_eq!(spool.read(Lane::Live, 1).await.expect("held"), before);
     assert_eq!(decode(before).number, 1);
 

@@ -13,7 +13,7 @@ use hyperverge_agent::runner::Prober;
 use hyperverge_agent::spool::{self, Spool};
 use hyperverge_agent::status::Status;
 use hyperverge_agent_core::Lane;
-use hyperverge_agent_core::schedule::Caps;
+use hyperverge_agent_core::schedule::ConcurrencyLimits;
 use hyperverge_agent_core::spool::SpoolLimits;
 use hyperverge_protocol::monitor::MonitorSpec;
 use hyperverge_protocol::outcome::{Observation, Outcome};
@@ -149,7 +149,7 @@ impl Overloaded {
             resume: found.resume,
             metrics: metrics.clone(),
             status: Arc::new(Status::default()),
-            caps: Caps { in_flight: 2_000, per_target: 2_000 },
+            caps: ConcurrencyLimits { in_flight: 2_000, per_target: 2_000 },
         };
 
         let (inputs, received) = mpsc::channel(8);

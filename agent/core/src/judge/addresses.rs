@@ -5,56 +5,56 @@ use hyperverge_protocol::outcome::{FailedAddress, Observation, Outcome, Reason};
 use std::net::IpAddr;
 
 /// Maximum number of addresses listed in a message. The result's details include all of them.
-const NAMED: usize = 6;
+const MAX_LISTED_ADDRESSES: usize = 6;
 
 /// Merges per-address results. The check is degraded if some addresses fail, and fails if all do.
 ///
 /// Addresses that this host can't check are ignored. The result has the measurements of the worst
 /// address and the earliest certificate expiry.
-pub fn of_addresses(mut checks: Vec<(IpAddr, Observation)>) -> Observation {
-    let counts = |seen: &Observation| seen.outcome <= Outcome::Fail;
-    if checks.iter().any(|(_, seen)| counts(seen)) {
-        checks.retain(|(_, seen)| counts(seen));
+pub fn merge_address_results(mut checks: Vec<(IpAddr, Observation)>) -> Observation {
+    let was_checked = |observation: &Observation| observation.outcome <= Outcome::Fail;
+    if checks.iter().any(|(_, observation)| was_checked(observation)) {
+        checks.retain(|(_, observation)| was_checked(observation));
     }
 
     checks.sort_by_key(|(address, _)| *address);
-    let failed = checks.iter().filter(|(_, seen)| seen.outcome == Outcome::Fail);
+    let failed = checks.iter().filter(|(_, observation)| observation.outcome == Outcome::Fail);
     let failed: Vec<FailedAddress> =
-        failed.map(|(address, seen)| FailedAddress::new(*address, seen.reason)).collect();
-    let all = checks.len();
-    let expires_s = checks.iter().filter_map(|(_, seen)| seen.certificate_expires_s).min();
+        failed.map(|(address, observation)| FailedAddress::new(*address, observation.reason)).collect();
+    let total = checks.len();
+    let expires_s = checks.iter().filter_map(|(_, observation)| observation.certificate_expires_s).min();
 
-    let worst = checks.into_iter().map(|(_, seen)| seen).min_by_key(|seen| {
-        let slowest = (seen.outcome != Outcome::Fail).then(|| seen.phases.total());
-        let expires_s = seen.certificate_expires_s.unwrap_or(i64::MAX);
-        (std::cmp::Reverse(seen.outcome), expires_s, std::cmp::Reverse(slowest))
+    let worst = checks.into_iter().map(|(_, observation)| observation).min_by_key(|observation| {
+        let duration = (observation.outcome != Outcome::Fail).then(|| observation.phases.total());
+        let expires_s = observation.certificate_expires_s.unwrap_or(i64::MAX);
+        (std::cmp::Reverse(observation.outcome), expires_s, std::cmp::Reverse(duration))
     });
-    let none = || Observation::new(Outcome::Fail, Some(Reason::DnsNoAddress), "it has no address");
-    let mut whole = Observation { certificate_expires_s: expires_s, ..worst.unwrap_or_else(none) };
-    if failed.is_empty() || all == 1 {
-        return whole;
+    let no_address = || Observation::new(Outcome::Fail, Some(Reason::DnsNoAddress), "it has no address");
+    let mut merged = Observation { certificate_expires_s: expires_s, ..worst.unwrap_or_else(no_address) };
+    if failed.is_empty() || total == 1 {
+        return merged;
     }
 
-    let mut message = whole.take_message();
-    if failed.len() < all {
-        let examples = failed.iter().take(NAMED).map(|entry| entry.address.clone()).collect();
-        let observed = Observed::FailedAddresses { failed: failed.len(), total: all, examples };
+    let mut message = merged.take_message();
+    if failed.len() < total {
+        let examples = failed.iter().take(MAX_LISTED_ADDRESSES).map(|entry| entry.address.clone()).collect();
+        let observed = Observed::FailedAddresses { failed: failed.len(), total, examples };
         message = message.prepend(&format!("{observed}: "));
         message.metadata.details.observed = Some(observed);
-        (whole.outcome, whole.reason) = (Outcome::Degraded, Some(Reason::SomeAddresses));
+        (merged.outcome, merged.reason) = (Outcome::Degraded, Some(Reason::SomeAddresses));
     } else {
-        message = message.append(&format!("; all {all} addresses fail ({})", named(&failed)));
+        message = message.append(&format!("; all {total} addresses fail ({})", format_addresses(&failed)));
     }
-    whole.set_message(message.truncated());
-    whole.details_mut().failed_addresses = failed;
-    whole
+    merged.set_message(message.truncated());
+    merged.details_mut().failed_addresses = failed;
+    merged
 }
 
-fn named(failed: &[FailedAddress]) -> String {
-    let names: Vec<&str> = failed.iter().take(NAMED).map(|one| one.address.as_str()).collect();
-    match failed.len().saturating_sub(NAMED) {
+fn format_addresses(failed: &[FailedAddress]) -> String {
+    let names: Vec<&str> = failed.iter().take(MAX_LISTED_ADDRESSES).map(|failure| failure.address.as_str()).collect();
+    match failed.len().saturating_sub(MAX_LISTED_ADDRESSES) {
         0 => names.join(", "),
-        more => format!("{} and {more} more", names.join(", ")),
+        omitted => format!("{} and {omitted} more", names.join(", ")),
     }
 }
 
@@ -62,23 +62,23 @@ fn named(failed: &[FailedAddress]) -> String {
 mod tests {
     use super::*;
 
-    fn joined(outcomes: &[Outcome]) -> (Outcome, String) {
-        let check = |(last, outcome): (u8, &Outcome)| {
+    fn merge(outcomes: &[Outcome]) -> (Outcome, String) {
+        let check = |(last_octet, outcome): (u8, &Outcome)| {
             let message = if *outcome == Outcome::Ok { "" } else { "no" };
-            (IpAddr::from([192, 0, 2, last]), Observation::new(*outcome, None, message))
+            (IpAddr::from([192, 0, 2, last_octet]), Observation::new(*outcome, None, message))
         };
-        let whole = of_addresses((1..).zip(outcomes).map(check).collect());
-        (whole.outcome, whole.message)
+        let merged = merge_address_results((1..).zip(outcomes).map(check).collect());
+        (merged.outcome, merged.message)
     }
 
     #[test]
-    fn addresses_that_this_host_cannot_check_do_not_count() {
+    fn unsupported_addresses_are_ignored() {
         use Outcome::{Degraded, Fail, Ok, Unsupported};
-        assert_eq!(joined(&[Ok, Unsupported]), (Ok, String::new()));
-        assert_eq!(joined(&[Fail, Unsupported]), (Fail, "no".to_owned()));
-        assert_eq!(joined(&[Unsupported, Unsupported]), (Unsupported, "no".to_owned()));
-        let some = "1 of 2 addresses fails (192.0.2.3): no".to_owned();
-        assert_eq!(joined(&[Ok, Unsupported, Fail]), (Degraded, some));
-        assert!(joined(&[Fail; 8]).1.ends_with("192.0.2.6 and 2 more)"));
+        assert_eq!(merge(&[Ok, Unsupported]), (Ok, String::new()));
+        assert_eq!(merge(&[Fail, Unsupported]), (Fail, "no".to_owned()));
+        assert_eq!(merge(&[Unsupported, Unsupported]), (Unsupported, "no".to_owned()));
+        let partial_failure = "1 of 2 addresses fails (192.0.2.3): no".to_owned();
+        assert_eq!(merge(&[Ok, Unsupported, Fail]), (Degraded, partial_failure));
+        assert!(merge(&[Fail; 8]).1.ends_with("192.0.2.6 and 2 more)"));
     }
 }

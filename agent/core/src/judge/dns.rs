@@ -4,7 +4,7 @@
 //! answer section only passes if the monitor expects it, by setting `answers_only` without
 //! `answers`, or `authority` for a referral.
 
-use super::{Answer, Judgement};
+use super::{ResponseData, Violation};
 use hyperverge_protocol::dns::{RecordData, authority_type};
 use hyperverge_protocol::duration::Span;
 use hyperverge_protocol::failure::{FailureMessage, Observed};
@@ -14,11 +14,11 @@ use hyperverge_protocol::problem::FieldProblem;
 
 const NOERROR: &str = "NOERROR";
 /// Maximum number of records listed in a message.
-const SHOWN: usize = 4;
+const MAX_LISTED_RECORDS: usize = 4;
 
 #[derive(Debug)]
-pub(super) struct Dns {
-    record: RecordType,
+pub(super) struct DnsRules {
+    record_type: RecordType,
     rcode: Vec<String>,
     answers: Vec<RecordData>,
     answers_only: bool,
@@ -28,21 +28,21 @@ pub(super) struct Dns {
     authority: Vec<String>,
 }
 
-impl Dns {
+impl DnsRules {
     pub(super) fn new(spec: &MonitorSpec) -> Result<Self, FieldProblem> {
-        let (expect, record) = (&spec.expect, spec.dns.record);
+        let (expect, record_type) = (&spec.expect, spec.dns.record);
         let (answers, authority) = match spec.kind {
             Kind::Dns => (expect.answers.as_slice(), expect.authority.as_slice()),
             _ => (Default::default(), Default::default()),
         };
-        let authority = parse("expect.authority", authority, authority_type)?;
+        let authority = parse_records("expect.authority", authority, authority_type)?;
         Ok(Self {
-            record,
+            record_type,
             rcode: match expect.rcode.as_slice() {
                 [] => vec![NOERROR.to_owned()],
                 codes => codes.to_vec(),
             },
-            answers: parse("expect.answers", answers, |_| record)?,
+            answers: parse_records("expect.answers", answers, |_| record_type)?,
             answers_only: expect.answers_only,
             ttl: expect.ttl,
             warn_ttl: spec.warn.ttl,
@@ -51,26 +51,26 @@ impl Dns {
         })
     }
 
-    pub(super) fn must(&self, seen: &Observation, answer: &Answer<'_>) -> Result<(), Judgement> {
-        let Some(facts) = seen.details.as_ref().and_then(|details| details.dns.as_ref()) else {
+    pub(super) fn check_required(&self, observation: &Observation, response: &ResponseData<'_>) -> Result<(), Violation> {
+        let Some(facts) = observation.details.as_ref().and_then(|details| details.dns.as_ref()) else {
             return Ok(());
         };
-        self.judge_rcode(facts)?;
-        self.judge_answers(facts, answer.unwritten)?;
-        if let Some(says) = self.short_lived(facts, self.ttl) {
-            return Err(Judgement::fail(Reason::DnsTtl, says));
+        self.check_rcode(facts)?;
+        self.check_answers(facts, response.opaque_record_count)?;
+        if let Some(message) = self.ttl_violation(facts, self.ttl) {
+            return Err(Violation::fail(Reason::DnsTtl, message));
         }
-        self.judge_authority(facts, answer)
+        self.check_authority(facts, response)
     }
 
-    pub(super) fn should(&self, seen: &Observation) -> Result<(), Judgement> {
-        let facts = seen.details.as_ref().and_then(|details| details.dns.as_ref());
+    pub(super) fn check_warnings(&self, observation: &Observation) -> Result<(), Violation> {
+        let facts = observation.details.as_ref().and_then(|details| details.dns.as_ref());
         facts
-            .and_then(|facts| self.short_lived(facts, self.warn_ttl))
-            .map_or(Ok(()), |says| Err(Judgement::degraded(Reason::DnsTtl, says)))
+            .and_then(|facts| self.ttl_violation(facts, self.warn_ttl))
+            .map_or(Ok(()), |message| Err(Violation::degraded(Reason::DnsTtl, message)))
     }
 
-    fn judge_rcode(&self, facts: &DnsFacts) -> Result<(), Judgement> {
+    fn check_rcode(&self, facts: &DnsFacts) -> Result<(), Violation> {
         if self.rcode.contains(&facts.rcode) {
             return Ok(());
         }
@@ -82,21 +82,21 @@ impl Dns {
         };
         let expected = self.rcode.join(" or ");
         let observed = Observed::DnsRcode(facts.rcode.clone());
-        Err(Judgement::fail(reason, FailureMessage::mismatch(observed, expected)))
+        Err(Violation::fail(reason, FailureMessage::mismatch(observed, expected)))
     }
 
-    fn judge_answers(&self, facts: &DnsFacts, unwritten: usize) -> Result<(), Judgement> {
-        let record = self.record.as_str();
-        let wrong = |says: String, records: &[&str]| {
+    fn check_answers(&self, facts: &DnsFacts, opaque_record_count: usize) -> Result<(), Violation> {
+        let record = self.record_type.as_str();
+        let fail = |message: String, records: &[&str]| {
             let message = records
                 .iter()
                 .copied()
-                .fold(FailureMessage::trusted(says), FailureMessage::quoting);
-            Err(Judgement::fail(Reason::DnsAnswer, message))
+                .fold(FailureMessage::trusted(message), FailureMessage::quoting);
+            Err(Violation::fail(Reason::DnsAnswer, message))
         };
-        let empty_is_good = self.answers_only || !self.authority.is_empty();
-        if facts.answers.is_empty() && facts.rcode == NOERROR && !empty_is_good {
-            return wrong(format!("the answer holds no {record} record"), &[]);
+        let allows_empty = self.answers_only || !self.authority.is_empty();
+        if facts.answers.is_empty() && facts.rcode == NOERROR && !allows_empty {
+            return fail(format!("the answer holds no {record} record"), &[]);
         }
         if self.answers.is_empty() && !self.answers_only {
             return Ok(());
@@ -105,28 +105,28 @@ impl Dns {
         let found: Vec<RecordData> = facts
             .answers
             .iter()
-            .filter_map(|data| RecordData::parse(self.record, data).ok())
+            .filter_map(|data| RecordData::parse(self.record_type, data).ok())
             .collect();
-        if let Some(missing) = self.answers.iter().find(|e| !found.iter().any(|f| f.is_equivalent(e))) {
-            let found = shown(&found);
-            return wrong(
+        if let Some(missing) = self.answers.iter().find(|expected| !found.iter().any(|actual| actual.is_equivalent(expected))) {
+            let found = format_records(&found);
+            return fail(
                 format!("expected the {record} record {missing}, found {found}"),
                 &[&missing.to_string(), &found],
             );
         }
 
-        let other = found.iter().find(|f| !self.answers.iter().any(|e| f.is_equivalent(e)));
+        let unexpected = found.iter().find(|actual| !self.answers.iter().any(|expected| actual.is_equivalent(expected)));
         // Records that can't be parsed count as unexpected.
-        let unread = facts.answers.len() - found.len() + unwritten;
-        match other {
+        let unparsed_count = facts.answers.len() - found.len() + opaque_record_count;
+        match unexpected {
             _ if !self.answers_only => Ok(()),
-            Some(other) => wrong(
+            Some(other) => fail(
                 format!("found the {record} record {other}, which is not expected"),
                 &[&other.to_string()],
             ),
-            None if unread > 0 => wrong(
+            None if unparsed_count > 0 => fail(
                 format!(
-                    "found {unread} {record} records that cannot be read, which are not expected"
+                    "found {unparsed_count} {record} records that cannot be read, which are not expected"
                 ),
                 &[],
             ),
@@ -134,26 +134,26 @@ impl Dns {
         }
     }
 
-    fn short_lived(&self, facts: &DnsFacts, at_least: Option<Span>) -> Option<FailureMessage> {
-        let (ttl, at_least) = (facts.ttl_s?, at_least?);
-        (u64::from(ttl) < at_least.0.as_secs()).then(|| {
-            let record = self.record.as_str();
+    fn ttl_violation(&self, facts: &DnsFacts, min_ttl: Option<Span>) -> Option<FailureMessage> {
+        let (ttl, min_ttl) = (facts.ttl_s?, min_ttl?);
+        (u64::from(ttl) < min_ttl.0.as_secs()).then(|| {
+            let record = self.record_type.as_str();
             let observed = Observed::DnsTtl { record: record.to_owned(), seconds: ttl };
-            FailureMessage::mismatch(observed, format!("at least {at_least}"))
+            FailureMessage::mismatch(observed, format!("at least {min_ttl}"))
         })
     }
 
-    fn judge_authority(&self, facts: &DnsFacts, answer: &Answer<'_>) -> Result<(), Judgement> {
-        let wrong = |says: FailureMessage| Err(Judgement::fail(Reason::DnsAuthority, says));
+    fn check_authority(&self, facts: &DnsFacts, response: &ResponseData<'_>) -> Result<(), Violation> {
+        let fail = |message: FailureMessage| Err(Violation::fail(Reason::DnsAuthority, message));
         match self.authoritative {
             Some(true) if !facts.authoritative => {
-                return wrong(FailureMessage::mismatch(
+                return fail(FailureMessage::mismatch(
                     Observed::DnsAuthoritative(false),
                     "with it",
                 ));
             }
             Some(false) if facts.authoritative => {
-                return wrong(FailureMessage::mismatch(
+                return fail(FailureMessage::mismatch(
                     Observed::DnsAuthoritative(true),
                     "without it",
                 ));
@@ -161,60 +161,60 @@ impl Dns {
             _ => {}
         }
 
-        match self.authority.iter().find(|expected| !answer.authority.contains(expected)) {
+        match self.authority.iter().find(|expected| !response.authority.contains(expected)) {
             Some(missing) => {
-                let found = shown(answer.authority);
-                wrong(format!("expected {missing} in the authority section, found {found}").into())
+                let found = format_records(response.authority);
+                fail(format!("expected {missing} in the authority section, found {found}").into())
             }
             None => Ok(()),
         }
     }
 }
 
-fn parse(
+fn parse_records(
     field: &str,
     data: &[String],
-    record: impl Fn(&str) -> RecordType,
+    record_type: impl Fn(&str) -> RecordType,
 ) -> Result<Vec<RecordData>, FieldProblem> {
     data.iter()
         .enumerate()
         .map(|(index, text)| {
-            RecordData::parse(record(text), text)
-                .map_err(|rule| FieldProblem::new(format!("{field}[{index}]"), rule.to_string()))
+            RecordData::parse(record_type(text), text)
+                .map_err(|error| FieldProblem::new(format!("{field}[{index}]"), error.to_string()))
         })
         .collect()
 }
 
 /// Formats the first few records for use in a message.
-fn shown(records: &[impl ToString]) -> String {
-    let first: Vec<String> = records.iter().take(SHOWN).map(ToString::to_string).collect();
-    match records.len().saturating_sub(SHOWN) {
+fn format_records(records: &[impl ToString]) -> String {
+    let listed: Vec<String> = records.iter().take(MAX_LISTED_RECORDS).map(ToString::to_string).collect();
+    match records.len().saturating_sub(MAX_LISTED_RECORDS) {
         _ if records.is_empty() => "none".to_owned(),
-        0 => first.join(", "),
-        more => format!("{} and {more} more", first.join(", ")),
+        0 => listed.join(", "),
+        omitted => format!("{} and {omitted} more", listed.join(", ")),
     }
 }
 
 #[cfg(test)]
 mod tests {
-    use super::super::Judge;
+    use super::super::Evaluator;
     use super::*;
     use hyperverge_protocol::outcome::Outcome;
 
     /// Evaluates a DNS response against a monitor with the given JSON sections.
-    fn judged(sections: &str, facts: DnsFacts, authority: &[&str]) -> Option<(Outcome, Reason)> {
+    fn evaluate(sections: &str, facts: DnsFacts, authority: &[&str]) -> Option<(Outcome, Reason)> {
         let spec =
             format!(r#"{{ "name": "a", "kind": "dns", "target": "a.example", {sections} }}"#);
         let spec = MonitorSpec::from_json(spec.as_bytes()).expect("a monitor");
-        let mut seen = Observation::new(Outcome::Ok, None, "");
-        seen.details_mut().dns = Some(facts);
+        let mut observation = Observation::new(Outcome::Ok, None, "");
+        observation.details_mut().dns = Some(facts);
         let authority: Vec<String> = authority.iter().map(ToString::to_string).collect();
-        let answer = Answer { authority: &authority, ..Answer::default() };
-        let judge = Judge::new(&spec).expect("a judge");
-        judge.judge(&seen, &answer, 0).err().map(|judgement| (judgement.outcome, judgement.reason))
+        let response = ResponseData { authority: &authority, ..ResponseData::default() };
+        let evaluator = Evaluator::new(&spec).expect("a judge");
+        evaluator.evaluate(&observation, &response, 0).err().map(|violation| (violation.outcome, violation.reason))
     }
 
-    fn facts(rcode: &str, answers: &[&str]) -> DnsFacts {
+    fn dns_response(rcode: &str, answers: &[&str]) -> DnsFacts {
         DnsFacts {
             rcode: rcode.to_owned(),
             answers: answers.iter().map(ToString::to_string).collect(),
@@ -224,10 +224,10 @@ mod tests {
         }
     }
 
-    const PLAIN: &str = r#""enabled": true"#;
+    const NO_RULES: &str = r#""enabled": true"#;
 
     #[test]
-    fn a_code_is_what_was_expected() {
+    fn unexpected_rcode_fails() {
         let failed = |reason| Some((Outcome::Fail, reason));
         for (code, reason) in [
             ("NXDOMAIN", Reason::DnsNxdomain),
@@ -236,72 +236,72 @@ mod tests {
             ("NOTIMP", Reason::DnsRcode),
             ("RCODE3841", Reason::DnsRcode),
         ] {
-            assert_eq!(judged(PLAIN, facts(code, &[]), &[]), failed(reason));
+            assert_eq!(evaluate(NO_RULES, dns_response(code, &[]), &[]), failed(reason));
         }
         let nxdomain = r#""expect": { "rcode": ["NXDOMAIN"] }"#;
-        assert_eq!(judged(nxdomain, facts("NXDOMAIN", &[]), &[]), None);
+        assert_eq!(evaluate(nxdomain, dns_response("NXDOMAIN", &[]), &[]), None);
         assert_eq!(
-            judged(nxdomain, facts("NOERROR", &["192.0.2.1"]), &[]),
+            evaluate(nxdomain, dns_response("NOERROR", &["192.0.2.1"]), &[]),
             failed(Reason::DnsRcode)
         );
     }
 
     #[test]
-    fn answers_are_compared_in_one_spelling() {
-        let wrong = Some((Outcome::Fail, Reason::DnsAnswer));
-        let mx = |more: &str| {
+    fn records_are_normalised_before_comparison() {
+        let mismatch = Some((Outcome::Fail, Reason::DnsAnswer));
+        let mx = |extra: &str| {
             format!(
-                r#""dns": {{ "record": "MX" }}, "expect": {{ "answers": ["10 Mail.Example"]{more} }}"#
+                r#""dns": {{ "record": "MX" }}, "expect": {{ "answers": ["10 Mail.Example"]{extra} }}"#
             )
         };
-        let two = ["10 mail.example.", "20 other.example."];
-        assert_eq!(judged(&mx(""), facts("NOERROR", &two), &[]), None);
-        assert_eq!(judged(&mx(r#", "answers_only": true"#), facts("NOERROR", &two), &[]), wrong);
+        let records = ["10 mail.example.", "20 other.example."];
+        assert_eq!(evaluate(&mx(""), dns_response("NOERROR", &records), &[]), None);
+        assert_eq!(evaluate(&mx(r#", "answers_only": true"#), dns_response("NOERROR", &records), &[]), mismatch);
         assert_eq!(
-            judged(&mx(r#", "answers_only": true"#), facts("NOERROR", &two[..1]), &[]),
+            evaluate(&mx(r#", "answers_only": true"#), dns_response("NOERROR", &records[..1]), &[]),
             None
         );
-        assert_eq!(judged(&mx(""), facts("NOERROR", &two[1..]), &[]), wrong);
+        assert_eq!(evaluate(&mx(""), dns_response("NOERROR", &records[1..]), &[]), mismatch);
         let txt = r#""dns": { "record": "TXT" }, "expect": { "answers": ["v=spf1 -all"] }"#;
-        assert_eq!(judged(txt, facts("NOERROR", &["\"v=spf1 \" \"-all\""]), &[]), None);
+        assert_eq!(evaluate(txt, dns_response("NOERROR", &["\"v=spf1 \" \"-all\""]), &[]), None);
     }
 
     #[test]
-    fn a_record_that_cannot_be_read_is_a_surplus_one() {
-        let judged = |more: &str, found: &[&str], unwritten| {
+    fn unparsable_record_counts_as_unexpected() {
+        let failure_reason = |extra: &str, found: &[&str], opaque_record_count| {
             let spec = format!(
                 r#"{{ "name": "a", "kind": "dns", "target": "a.example",
-                     "expect": {{ "answers": ["192.0.2.1"]{more} }} }}"#
+                     "expect": {{ "answers": ["192.0.2.1"]{extra} }} }}"#
             );
             let spec = MonitorSpec::from_json(spec.as_bytes()).expect("a monitor");
-            let mut seen = Observation::new(Outcome::Ok, None, "");
-            seen.details_mut().dns = Some(facts("NOERROR", found));
-            let answer = Answer { unwritten, ..Answer::default() };
-            let judge = Judge::new(&spec).expect("a judge");
-            judge.judge(&seen, &answer, 0).err().map(|judgement| judgement.reason)
+            let mut observation = Observation::new(Outcome::Ok, None, "");
+            observation.details_mut().dns = Some(dns_response("NOERROR", found));
+            let response = ResponseData { opaque_record_count, ..ResponseData::default() };
+            let evaluator = Evaluator::new(&spec).expect("a judge");
+            evaluator.evaluate(&observation, &response, 0).err().map(|violation| violation.reason)
         };
-        let only = r#", "answers_only": true"#;
-        assert_eq!(judged(only, &["192.0.2.1"], 0), None);
-        assert_eq!(judged(only, &["192.0.2.1"], 1), Some(Reason::DnsAnswer));
-        assert_eq!(judged(only, &["192.0.2.1", "?"], 0), Some(Reason::DnsAnswer));
-        assert_eq!(judged("", &["192.0.2.1", "?"], 1), None);
+        let answers_only = r#", "answers_only": true"#;
+        assert_eq!(failure_reason(answers_only, &["192.0.2.1"], 0), None);
+        assert_eq!(failure_reason(answers_only, &["192.0.2.1"], 1), Some(Reason::DnsAnswer));
+        assert_eq!(failure_reason(answers_only, &["192.0.2.1", "?"], 0), Some(Reason::DnsAnswer));
+        assert_eq!(failure_reason("", &["192.0.2.1", "?"], 1), None);
     }
 
     #[test]
-    fn an_empty_answer_is_good_only_where_one_is_expected() {
-        let empty = || facts("NOERROR", &[]);
-        assert_eq!(judged(PLAIN, empty(), &[]), Some((Outcome::Fail, Reason::DnsAnswer)));
-        assert_eq!(judged(r#""expect": { "answers_only": true }"#, empty(), &[]), None);
+    fn empty_answer_passes_only_when_expected() {
+        let empty = || dns_response("NOERROR", &[]);
+        assert_eq!(evaluate(NO_RULES, empty(), &[]), Some((Outcome::Fail, Reason::DnsAnswer)));
+        assert_eq!(evaluate(r#""expect": { "answers_only": true }"#, empty(), &[]), None);
         let referral = r#""expect": { "authority": ["ns1.Example"] }"#;
-        assert_eq!(judged(referral, empty(), &["ns1.example."]), None);
-        let other = judged(referral, empty(), &["ns2.example."]);
+        assert_eq!(evaluate(referral, empty(), &["ns1.example."]), None);
+        let other = evaluate(referral, empty(), &["ns2.example."]);
         assert_eq!(other, Some((Outcome::Fail, Reason::DnsAuthority)));
     }
 
     #[test]
-    fn ttl_and_authority() {
-        let good = || facts("NOERROR", &["192.0.2.1"]);
-        for (section, judgement) in [
+    fn ttl_and_authoritative_flag_are_checked() {
+        let valid_response = || dns_response("NOERROR", &["192.0.2.1"]);
+        for (section, expected) in [
             (r#""expect": { "ttl": "5m" }"#, None),
             (r#""expect": { "ttl": "301s" }"#, Some((Outcome::Fail, Reason::DnsTtl))),
             (r#""warn": { "ttl": "301s" }"#, Some((Outcome::Degraded, Reason::DnsTtl))),
@@ -311,7 +311,7 @@ mod tests {
                 Some((Outcome::Fail, Reason::DnsAuthority)),
             ),
         ] {
-            assert_eq!(judged(section, good(), &[]), judgement, "{section}");
+            assert_eq!(evaluate(section, valid_response(), &[]), expected, "{section}");
         }
     }
 }

@@ -1,35 +1,35 @@
 //! Detects errors for `http.graphql`. GraphQL servers report errors in the body, usually with HTTP
 //! 200.
 
-use super::Judgement;
+use super::Violation;
 use hyperverge_protocol::expression::Facts;
 use hyperverge_protocol::outcome::Reason;
 use hyperverge_protocol::redaction::excerpt;
 use serde_json::Value;
 
 /// Maximum number of characters of the server's error to quote in a message.
-const ERROR_CHARS: usize = 200;
+const MAX_ERROR_CHARS: usize = 200;
 
-pub(super) fn must(facts: &Facts<'_>) -> Result<(), Judgement> {
-    let failed = |message: String| Judgement::fail(Reason::Response, message);
-    let answer = facts.body_as_json().map_err(|why| failed(format!("no GraphQL answer: {why}")))?;
-    let errors = match &answer["errors"] {
+pub(super) fn check_required(facts: &Facts<'_>) -> Result<(), Violation> {
+    let fail = |message: String| Violation::fail(Reason::Response, message);
+    let response = facts.body_as_json().map_err(|error| fail(format!("no GraphQL answer: {error}")))?;
+    let errors = match &response["errors"] {
         Value::Null => &[],
         Value::Array(errors) => errors.as_slice(),
-        one => std::slice::from_ref(one),
+        error => std::slice::from_ref(error),
     };
     let Some(first) = errors.first() else {
-        let has_data = answer["data"].is_object();
+        let has_data = response["data"].is_object();
         return has_data
             .then_some(())
-            .ok_or_else(|| failed("the GraphQL answer has no data".into()));
+            .ok_or_else(|| fail("the GraphQL answer has no data".into()));
     };
 
     let count = match errors.len() {
         1 => "an error".to_owned(),
         count => format!("{count} errors"),
     };
-    let words = first["message"].as_str().or(first.as_str());
-    let words = words.map(|it| format!(": {}", excerpt(it, ERROR_CHARS))).unwrap_or_default();
-    Err(failed(format!("the GraphQL answer has {count}{words}")))
+    let server_message = first["message"].as_str().or(first.as_str());
+    let detail = server_message.map(|message| format!(": {}", excerpt(message, MAX_ERROR_CHARS))).unwrap_or_default();
+    Err(fail(format!("the GraphQL answer has {count}{detail}")))
 }

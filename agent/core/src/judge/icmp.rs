@@ -2,7 +2,7 @@
 //!
 //! A check with no replies at all fails in the probe, and never reaches these rules.
 
-use super::Judgement;
+use super::Violation;
 use hyperverge_protocol::duration::Span;
 use hyperverge_protocol::failure::{FailureMessage, Observed};
 use hyperverge_protocol::monitor::MonitorSpec;
@@ -10,7 +10,7 @@ use hyperverge_protocol::outcome::{IcmpFacts, Observation, Reason};
 use std::time::Duration;
 
 #[derive(Debug)]
-pub(super) struct Icmp {
+pub(super) struct IcmpRules {
     expect: Limits,
     warn: Limits,
 }
@@ -21,7 +21,7 @@ struct Limits {
     jitter: Option<Span>,
 }
 
-impl Icmp {
+impl IcmpRules {
     pub(super) fn new(spec: &MonitorSpec) -> Self {
         Self {
             expect: Limits { loss: spec.expect.loss, jitter: spec.expect.jitter },
@@ -29,25 +29,25 @@ impl Icmp {
         }
     }
 
-    pub(super) fn must(&self, seen: &Observation) -> Result<(), Judgement> {
-        crossed(seen, &self.expect)
-            .map_or(Ok(()), |(reason, says)| Err(Judgement::fail(reason, says)))
+    pub(super) fn check_required(&self, observation: &Observation) -> Result<(), Violation> {
+        first_violation(observation, &self.expect)
+            .map_or(Ok(()), |(reason, message)| Err(Violation::fail(reason, message)))
     }
 
-    pub(super) fn should(&self, seen: &Observation) -> Result<(), Judgement> {
-        crossed(seen, &self.warn)
-            .map_or(Ok(()), |(reason, says)| Err(Judgement::degraded(reason, says)))
+    pub(super) fn check_warnings(&self, observation: &Observation) -> Result<(), Violation> {
+        first_violation(observation, &self.warn)
+            .map_or(Ok(()), |(reason, message)| Err(Violation::degraded(reason, message)))
     }
 }
 
-fn crossed(seen: &Observation, limits: &Limits) -> Option<(Reason, FailureMessage)> {
-    let facts = seen.details.as_ref()?.icmp.as_ref()?;
-    let loss = limits.loss.and_then(|limit| lossy(facts, limit));
-    let loss = loss.map(|says| (Reason::PacketLoss, says));
-    loss.or_else(|| Some((Reason::Jitter, jittery(facts, limits.jitter?)?)))
+fn first_violation(observation: &Observation, limits: &Limits) -> Option<(Reason, FailureMessage)> {
+    let facts = observation.details.as_ref()?.icmp.as_ref()?;
+    let loss = limits.loss.and_then(|limit| loss_violation(facts, limit));
+    let loss = loss.map(|message| (Reason::PacketLoss, message));
+    loss.or_else(|| Some((Reason::Jitter, jitter_violation(facts, limits.jitter?)?)))
 }
 
-fn lossy(facts: &IcmpFacts, limit: u8) -> Option<FailureMessage> {
+fn loss_violation(facts: &IcmpFacts, limit: u8) -> Option<FailureMessage> {
     let percent = facts.loss_percent();
     (percent > u32::from(limit)).then(|| {
         let lost = facts.sent.saturating_sub(facts.received);
@@ -59,7 +59,7 @@ fn lossy(facts: &IcmpFacts, limit: u8) -> Option<FailureMessage> {
     })
 }
 
-fn jittery(facts: &IcmpFacts, limit: Span) -> Option<FailureMessage> {
+fn jitter_violation(facts: &IcmpFacts, limit: Span) -> Option<FailureMessage> {
     let us = facts.jitter_us?;
     let jitter = Duration::from_micros(us);
     (jitter > limit.0)
@@ -68,27 +68,27 @@ fn jittery(facts: &IcmpFacts, limit: Span) -> Option<FailureMessage> {
 
 #[cfg(test)]
 mod tests {
-    use super::super::{Answer, Judge};
+    use super::super::{ResponseData, Evaluator};
     use super::*;
     use hyperverge_protocol::outcome::Outcome;
 
-    fn judged(rules: &str, sent: u32, received: u32, jitter_us: u64) -> Option<Judgement> {
+    fn evaluate(rules: &str, sent: u32, received: u32, jitter_us: u64) -> Option<Violation> {
         let json = format!(
             r#"{{"name":"gate","kind":"icmp","target":"gate.example","icmp":{{"packets":10}},{rules}}}"#
         );
         let spec = MonitorSpec::from_json(json.as_bytes()).expect("a good monitor");
-        let mut seen = Observation::new(Outcome::Ok, None, "");
+        let mut observation = Observation::new(Outcome::Ok, None, "");
         let facts =
             IcmpFacts { sent, received, jitter_us: Some(jitter_us), ..IcmpFacts::default() };
-        seen.details_mut().icmp = Some(facts);
-        Judge::new(&spec).expect("rules").judge(&seen, &Answer::default(), 0).err()
+        observation.details_mut().icmp = Some(facts);
+        Evaluator::new(&spec).expect("rules").evaluate(&observation, &ResponseData::default(), 0).err()
     }
 
     #[test]
-    fn loss_and_jitter_fail_or_warn_past_their_limits() {
+    fn excess_loss_or_jitter_fails_or_degrades() {
         let rules = r#""expect":{"loss":50,"jitter":"20ms"},"warn":{"loss":0,"jitter":"5ms"}"#;
-        assert_eq!(judged(rules, 10, 10, 5_000), None);
-        for (received, jitter_us, outcome, reason, says) in [
+        assert_eq!(evaluate(rules, 10, 10, 5_000), None);
+        for (received, jitter_us, outcome, reason, message) in [
             (
                 9,
                 0,
@@ -125,14 +125,14 @@ mod tests {
                 "round trips varied by 20.0 ms, expected at most 20ms",
             ),
         ] {
-            let judgement = judged(rules, 10, received, jitter_us).expect("crossed");
-            assert_eq!((judgement.outcome, judgement.reason), (outcome, reason));
-            assert_eq!(judgement.message, says);
+            let violation = evaluate(rules, 10, received, jitter_us).expect("crossed");
+            assert_eq!((violation.outcome, violation.reason), (outcome, reason));
+            assert_eq!(violation.message, message);
         }
     }
 
     #[test]
-    fn without_rules_any_loss_passes() {
-        assert_eq!(judged(r#""interval":"60s""#, 10, 1, 900_000), None);
+    fn partial_loss_passes_without_rules() {
+        assert_eq!(evaluate(r#""interval":"60s""#, 10, 1, 900_000), None);
     }
 }

@@ -3,7 +3,7 @@
 //! Latency is the sum of the check's phases. Wall-clock time would also include the agent's own
 //! overhead, which grows on a busy host.
 
-use super::Judgement;
+use super::Violation;
 use hyperverge_protocol::duration::Span;
 use hyperverge_protocol::failure::{FailureMessage, Observed, SlowPhase};
 use hyperverge_protocol::monitor::MonitorSpec;
@@ -11,7 +11,7 @@ use hyperverge_protocol::outcome::{Observation, Phases, Reason};
 use std::time::Duration;
 
 #[derive(Debug)]
-pub(super) struct Latency {
+pub(super) struct LatencyRules {
     expect: Limits,
     warn: Limits,
 }
@@ -22,7 +22,7 @@ struct Limits {
     first_byte: Option<Span>,
 }
 
-impl Latency {
+impl LatencyRules {
     pub(super) fn new(spec: &MonitorSpec) -> Self {
         Self {
             expect: Limits { total: spec.expect.latency, first_byte: spec.expect.first_byte },
@@ -30,44 +30,44 @@ impl Latency {
         }
     }
 
-    pub(super) fn must(&self, seen: &Observation) -> Result<(), Judgement> {
-        self.expect.judge(seen).map_err(|says| Judgement::fail(Reason::Latency, says))
+    pub(super) fn check_required(&self, observation: &Observation) -> Result<(), Violation> {
+        self.expect.check(observation).map_err(|message| Violation::fail(Reason::Latency, message))
     }
 
-    pub(super) fn should(&self, seen: &Observation) -> Result<(), Judgement> {
-        self.warn.judge(seen).map_err(|says| Judgement::degraded(Reason::Latency, says))
+    pub(super) fn check_warnings(&self, observation: &Observation) -> Result<(), Violation> {
+        self.warn.check(observation).map_err(|message| Violation::degraded(Reason::Latency, message))
     }
 }
 
 impl Limits {
-    fn judge(&self, seen: &Observation) -> Result<(), FailureMessage> {
-        late_body(seen, self.first_byte).or_else(|| over(seen, self.total)).map_or(Ok(()), Err)
+    fn check(&self, observation: &Observation) -> Result<(), FailureMessage> {
+        first_byte_violation(observation, self.first_byte).or_else(|| latency_violation(observation, self.total)).map_or(Ok(()), Err)
     }
 }
 
-fn late_body(seen: &Observation, limit: Option<Span>) -> Option<FailureMessage> {
+fn first_byte_violation(observation: &Observation, limit: Option<Span>) -> Option<FailureMessage> {
     let limit = limit?;
-    let took = seen.details.as_ref()?.http.as_ref()?.first_byte_us;
-    let Some(took) = took.map(Duration::from_micros) else {
+    let elapsed = observation.details.as_ref()?.http.as_ref()?.first_byte_us;
+    let Some(elapsed) = elapsed.map(Duration::from_micros) else {
         return Some(FailureMessage::mismatch(
             Observed::EmptyBody,
             format!("its first byte within {limit}"),
         ));
     };
-    let ms = whole_millis(took);
-    (took > limit.0)
+    let ms = whole_millis(elapsed);
+    (elapsed > limit.0)
         .then(|| FailureMessage::mismatch(Observed::FirstByte { ms }, format!("within {limit}")))
 }
 
-fn over(seen: &Observation, limit: Option<Span>) -> Option<FailureMessage> {
-    let (took, limit) = (seen.phases.total(), limit?);
-    if took <= limit.0 {
+fn latency_violation(observation: &Observation, limit: Option<Span>) -> Option<FailureMessage> {
+    let (elapsed, limit) = (observation.phases.total(), limit?);
+    if elapsed <= limit.0 {
         return None;
     }
 
-    let slowest = slow_phase(&seen.phases);
+    let slowest = describe_dominant_phase(&observation.phases);
     let observed = Observed::ResponseTime {
-        ms: whole_millis(took),
+        ms: whole_millis(elapsed),
         slow_phase: slowest.map(|(phase, _)| phase),
     };
     let message = FailureMessage::mismatch(observed, format!("at most {limit}"));
@@ -82,17 +82,17 @@ fn whole_millis(duration: Duration) -> u64 {
 }
 
 /// If one of several phases took more than half of the time, returns it and its duration in ms.
-fn slow_phase(phases: &Phases) -> Option<(SlowPhase, u64)> {
-    let named = [
+fn describe_dominant_phase(phases: &Phases) -> Option<(SlowPhase, u64)> {
+    let labelled_phases = [
         (phases.resolve, SlowPhase::Resolve),
         (phases.connect, SlowPhase::Connect),
         (phases.tls, SlowPhase::Tls),
         (phases.processing, SlowPhase::Processing),
         (phases.transfer, SlowPhase::Transfer),
     ];
-    let measured = || named.iter().filter_map(|(took, name)| Some(((*took)?, name)));
-    let (took, name) = measured().find(|(took, _)| *took > phases.total() / 2)?;
-    (measured().count() > 1).then(|| (*name, whole_millis(took)))
+    let measured = || labelled_phases.iter().filter_map(|(elapsed, name)| Some(((*elapsed)?, name)));
+    let (elapsed, name) = measured().find(|(elapsed, _)| *elapsed > phases.total() / 2)?;
+    (measured().count() > 1).then(|| (*name, whole_millis(elapsed)))
 }
 
 #[cfg(test)]
@@ -100,15 +100,15 @@ mod tests {
     use super::*;
 
     #[test]
-    fn only_a_phase_with_most_of_the_time_is_named() {
-        let named = |connect, tls, processing| {
+    fn only_dominant_phase_is_reported() {
+        let describe = |connect, tls, processing| {
             let ms = |ms: u64| (ms > 0).then(|| Duration::from_millis(ms));
             let (connect, tls, processing) = (ms(connect), ms(tls), ms(processing));
-            slow_phase(&Phases { connect, tls, processing, ..Phases::default() })
+            describe_dominant_phase(&Phases { connect, tls, processing, ..Phases::default() })
         };
-        assert_eq!(named(880, 40, 30), Some((SlowPhase::Connect, 880)));
-        assert_eq!(named(9, 0, 700), Some((SlowPhase::Processing, 700)));
-        assert_eq!(named(300, 300, 300), None);
-        assert_eq!(named(900, 0, 0), None, "the check has no other phase");
+        assert_eq!(describe(880, 40, 30), Some((SlowPhase::Connect, 880)));
+        assert_eq!(describe(9, 0, 700), Some((SlowPhase::Processing, 700)));
+        assert_eq!(describe(300, 300, 300), None);
+        assert_eq!(describe(900, 0, 0), None, "the check has no other phase");
     }
 }

@@ -28,8 +28,8 @@ mod latency;
 mod schema;
 mod status;
 
-pub use addresses::of_addresses;
-pub use body::{BodyReader, Found};
+pub use addresses::merge_address_results;
+pub use body::{BodyReader, BodyMatches};
 use hyperverge_protocol::expression::{Facts, Values};
 use hyperverge_protocol::failure::{FailureMessage, MessageMetadata};
 use hyperverge_protocol::limits::LARGE_BODY_FACTOR;
@@ -39,7 +39,7 @@ use hyperverge_protocol::problem::FieldProblem;
 
 /// The parts of the target's response that are not recorded in the [`Observation`].
 #[derive(Debug, Clone, Copy, Default)]
-pub struct Answer<'a> {
+pub struct ResponseData<'a> {
     /// Response headers with lowercase names, preserving order and duplicates. May be empty unless
     /// [`CaptureOptions::headers`] is set.
     pub headers: &'a [(String, String)],
@@ -47,52 +47,52 @@ pub struct Answer<'a> {
     /// TCP, all received bytes.
     pub body: &'a [u8],
     /// Whether the body was longer than the part that was read.
-    pub cut: bool,
+    pub is_truncated: bool,
     /// Which search strings the [`BodyReader`] found in the body.
-    pub found: Found,
+    pub matches: BodyMatches,
     /// For DNS, the data of the NS and SOA records in the authority section.
     pub authority: &'a [String],
     /// For DNS, the number of additional records of the requested type that have no text
     /// representation.
-    pub unwritten: usize,
+    pub opaque_record_count: usize,
     /// Values extracted by earlier steps of a flow.
     pub values: Option<&'a Values>,
 }
 
 /// The result of evaluating a response, with any extracted values and measurements.
 #[derive(Debug)]
-pub struct Findings {
-    pub judged: Result<(), Judgement>,
+pub struct Evaluation {
+    pub result: Result<(), Violation>,
     /// Whether the step's `until` condition is still false.
     pub is_pending: bool,
     /// Values extracted for later steps. Also set on failure, because the error message may contain
     /// them and cleanup steps need them.
-    pub taken: Vec<(String, serde_json::Value)>,
+    pub extracted: Vec<(String, serde_json::Value)>,
     pub measurements: Measurements,
 }
 
 /// The parts of a response that a probe must capture to evaluate the monitor's rules.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
-pub struct Wants {
-    pub body: WantsBody,
+pub struct CaptureOptions {
+    pub body: BodyCapture,
     /// Whether [`ResponseData::headers`] must be populated.
     pub headers: bool,
 }
 
 /// How much of the body a [`BodyReader`] needs to process.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
-pub enum WantsBody {
+pub enum BodyCapture {
     /// Count the bytes and keep a sample.
     Count,
     /// Search for strings as the body streams in.
     Search,
     /// Buffer the entire body for evaluation.
-    Whole,
+    Buffer,
 }
 
 /// A rule violation that fails or degrades a check.
 #[derive(Debug, Clone, PartialEq, Eq)]
-pub struct Judgement {
+pub struct Violation {
     /// Always `Fail` or `Degraded`.
     pub outcome: Outcome,
     pub reason: Reason,
@@ -101,7 +101,7 @@ pub struct Judgement {
     pub metadata: Box<MessageMetadata>,
 }
 
-impl Judgement {
+impl Violation {
     fn fail(reason: Reason, message: impl Into<FailureMessage>) -> Self {
         let FailureMessage { text: message, metadata } = message.into();
         Self { outcome: Outcome::Fail, reason, message, metadata }
@@ -115,52 +115,52 @@ impl Judgement {
 
 /// Evaluates responses against a monitor's compiled rules.
 #[derive(Debug)]
-pub struct Judge {
-    status: status::Status,
-    headers: headers::Headers,
-    body: body::Body,
-    latency: latency::Latency,
-    certificate: certificate::Certificate,
-    icmp: icmp::Icmp,
+pub struct Evaluator {
+    status: status::StatusRule,
+    headers: headers::HeaderRules,
+    body: body::BodyRules,
+    latency: latency::LatencyRules,
+    certificate: certificate::CertificateRules,
+    icmp: icmp::IcmpRules,
     assertions: assertions::Assertions,
-    schemas: schema::Schemas,
-    dns: dns::Dns,
-    wants_headers: bool,
+    schemas: schema::SchemaRules,
+    dns: dns::DnsRules,
+    needs_headers: bool,
     is_graphql: bool,
     /// Multiplier for the limits on evaluation steps and JSON values.
-    factor: u64,
+    limit_multiplier: u64,
 }
 
-impl Judge {
+impl Evaluator {
     /// Compiles the rules in `spec`. On failure, the error identifies the invalid field.
     pub fn new(spec: &MonitorSpec) -> Result<Self, FieldProblem> {
         let assertions = assertions::Assertions::new(spec)?;
-        let (headers, schemas) = (headers::Headers::new(spec)?, schema::Schemas::new(spec)?);
-        let (uses, is_graphql) = (assertions.uses(), spec.http.graphql.is_some());
+        let (headers, schemas) = (headers::HeaderRules::new(spec)?, schema::SchemaRules::new(spec)?);
+        let (inputs, is_graphql) = (assertions.required_inputs(), spec.http.graphql.is_some());
         Ok(Self {
-            status: status::Status::new(spec),
-            wants_headers: !headers.is_empty() || uses.headers,
+            status: status::StatusRule::new(spec),
+            needs_headers: !headers.is_empty() || inputs.headers,
             headers,
-            body: body::Body::new(spec, uses.body || is_graphql || !schemas.is_empty())?,
+            body: body::BodyRules::new(spec, inputs.body || is_graphql || !schemas.is_empty())?,
             is_graphql,
-            factor: if spec.http.takes_large_body() { LARGE_BODY_FACTOR } else { 1 },
+            limit_multiplier: if spec.http.takes_large_body() { LARGE_BODY_FACTOR } else { 1 },
             schemas,
-            latency: latency::Latency::new(spec),
-            certificate: certificate::Certificate::new(spec),
-            icmp: icmp::Icmp::new(spec),
+            latency: latency::LatencyRules::new(spec),
+            certificate: certificate::CertificateRules::new(spec),
+            icmp: icmp::IcmpRules::new(spec),
             assertions,
-            dns: dns::Dns::new(spec)?,
+            dns: dns::DnsRules::new(spec)?,
         })
     }
 
     /// Returns the parts of the response that the rules need.
-    pub fn wants(&self) -> Wants {
-        Wants { body: self.body.wants(), headers: self.wants_headers }
+    pub fn capture_options(&self) -> CaptureOptions {
+        CaptureOptions { body: self.body.capture_mode(), headers: self.needs_headers }
     }
 
     /// Checks an HTTP status code. Called before the body is read.
-    pub fn judge_status(&self, status: u16) -> Result<(), Judgement> {
-        self.status.must(status)
+    pub fn check_status(&self, status: u16) -> Result<(), Violation> {
+        self.status.check_required(status)
     }
 
     /// Creates a reader for an HTTP response body.
@@ -170,75 +170,75 @@ impl Judge {
 
     /// Evaluates a response and extracts values and measurements from it, parsing the body only
     /// once.
-    pub fn examine(&self, seen: &Observation, answer: &Answer<'_>, now_ms: i64) -> Findings {
-        let (facts, assertions) = (self.facts(seen, answer, now_ms), &self.assertions);
-        let (until, mut taken) = (assertions.until(&facts), Vec::new());
-        let is_pending = until.is_err();
-        let mut judged = until.and_then(|()| self.apply(seen, answer, &facts, now_ms));
+    pub fn evaluate_and_extract(&self, observation: &Observation, response: &ResponseData<'_>, now_ms: i64) -> Evaluation {
+        let (facts, assertions) = (self.expression_context(observation, response, now_ms), &self.assertions);
+        let (until_result, mut extracted) = (assertions.check_until(&facts), Vec::new());
+        let is_pending = until_result.is_err();
+        let mut result = until_result.and_then(|()| self.check_rules(observation, response, &facts, now_ms));
 
-        for value in assertions.take(&facts) {
+        for value in assertions.extract_values(&facts) {
             match value {
-                Ok(value) => taken.push(value),
-                Err(_) if judged.as_ref().is_err_and(|it| it.outcome == Outcome::Fail) => {}
-                Err(failure) => judged = Err(failure),
+                Ok(value) => extracted.push(value),
+                Err(_) if result.as_ref().is_err_and(|violation| violation.outcome == Outcome::Fail) => {}
+                Err(failure) => result = Err(failure),
             }
         }
-        Findings { judged, is_pending, taken, measurements: assertions.measure(&facts) }
+        Evaluation { result, is_pending, extracted, measurements: assertions.measure(&facts) }
     }
 
     /// Evaluates a response. `now_ms` is in milliseconds since the Unix epoch.
-    pub fn judge(
+    pub fn evaluate(
         &self,
-        seen: &Observation,
-        answer: &Answer<'_>,
+        observation: &Observation,
+        response: &ResponseData<'_>,
         now_ms: i64,
-    ) -> Result<(), Judgement> {
-        self.apply(seen, answer, &self.facts(seen, answer, now_ms), now_ms)
+    ) -> Result<(), Violation> {
+        self.check_rules(observation, response, &self.expression_context(observation, response, now_ms), now_ms)
     }
 
     /// Returns `true` if reading more of a stream can't improve the result, because the body rules
     /// already pass or a forbidden string was found.
-    pub fn is_decided(&self, seen: &Observation, answer: &Answer<'_>, now_ms: i64) -> bool {
-        let facts = self.facts(seen, answer, now_ms);
-        answer.found.without
-            || (self.body.must(answer).is_ok()
-                && self.schemas.must(&facts).is_ok()
-                && self.assertions.hold_for_body(&facts))
+    pub fn can_stop_reading(&self, observation: &Observation, response: &ResponseData<'_>, now_ms: i64) -> bool {
+        let facts = self.expression_context(observation, response, now_ms);
+        response.matches.has_forbidden
+            || (self.body.check_required(response).is_ok()
+                && self.schemas.check_required(&facts).is_ok()
+                && self.assertions.body_assertions_pass(&facts))
     }
 
-    fn apply(
+    fn check_rules(
         &self,
-        seen: &Observation,
-        answer: &Answer<'_>,
+        observation: &Observation,
+        response: &ResponseData<'_>,
         facts: &Facts<'_>,
         now_ms: i64,
-    ) -> Result<(), Judgement> {
+    ) -> Result<(), Violation> {
         let now_s = now_ms.div_euclid(1_000);
 
-        self.headers.must(answer)?;
-        self.body.must(answer)?;
+        self.headers.check_required(response)?;
+        self.body.check_required(response)?;
         if self.is_graphql {
-            graphql::must(facts)?;
+            graphql::check_required(facts)?;
         }
-        self.schemas.must(facts)?;
-        self.dns.must(seen, answer)?;
-        self.certificate.must(seen, now_s)?;
-        self.icmp.must(seen)?;
-        self.latency.must(seen)?;
-        self.assertions.must(facts)?;
+        self.schemas.check_required(facts)?;
+        self.dns.check_required(observation, response)?;
+        self.certificate.check_required(observation, now_s)?;
+        self.icmp.check_required(observation)?;
+        self.latency.check_required(observation)?;
+        self.assertions.check_required(facts)?;
 
-        self.body.should(answer, answer.cut.then(|| self.assertions.denial()).flatten())?;
-        self.headers.should(answer)?;
-        self.schemas.should(facts)?;
-        self.dns.should(seen)?;
-        self.certificate.should(seen, now_s)?;
-        self.icmp.should(seen)?;
-        self.latency.should(seen)
+        self.body.check_warnings(response, response.is_truncated.then(|| self.assertions.first_negative_assertion()).flatten())?;
+        self.headers.check_warnings(response)?;
+        self.schemas.check_warnings(facts)?;
+        self.dns.check_warnings(observation)?;
+        self.certificate.check_warnings(observation, now_s)?;
+        self.icmp.check_warnings(observation)?;
+        self.latency.check_warnings(observation)
     }
 
-    fn facts<'a>(&self, seen: &'a Observation, answer: &Answer<'a>, now_ms: i64) -> Facts<'a> {
-        let facts = Facts::new(seen, answer.headers, answer.body, answer.cut, now_ms);
-        facts.with_values(answer.values).with_factor(self.factor)
+    fn expression_context<'a>(&self, observation: &'a Observation, response: &ResponseData<'a>, now_ms: i64) -> Facts<'a> {
+        let facts = Facts::new(observation, response.headers, response.body, response.is_truncated, now_ms);
+        facts.with_values(response.values).with_factor(self.limit_multiplier)
     }
 }
 
@@ -248,32 +248,32 @@ mod tests {
     use serde_json::{Value, json};
     use std::time::Duration;
 
-    fn judge(more: Value) -> Judge {
+    fn evaluator_with(overrides: Value) -> Evaluator {
         let mut spec = json!({ "name": "a", "target": "https://example.com" });
-        for (key, value) in more.as_object().expect("an object") {
+        for (key, value) in overrides.as_object().expect("an object") {
             spec[key] = value.clone();
         }
         let spec = serde_json::from_value::<MonitorSpec>(spec).expect("a specification");
         assert_eq!(spec.check(), Vec::new());
-        Judge::new(&spec).expect("good rules")
+        Evaluator::new(&spec).expect("good rules")
     }
 
     /// Evaluates an empty response that took 500 ms and whose certificate expires in 10 days.
-    fn judged(more: Value) -> Option<(Outcome, Reason)> {
-        let mut seen = Observation::new(Outcome::Ok, None, "");
-        seen.phases.processing = Some(Duration::from_millis(500));
-        seen.certificate_expires_s = Some(10 * 24 * 3600);
-        let judgement = judge(more).judge(&seen, &Answer::default(), 0).err()?;
-        Some((judgement.outcome, judgement.reason))
+    fn evaluate_sample(overrides: Value) -> Option<(Outcome, Reason)> {
+        let mut observation = Observation::new(Outcome::Ok, None, "");
+        observation.phases.processing = Some(Duration::from_millis(500));
+        observation.certificate_expires_s = Some(10 * 24 * 3600);
+        let violation = evaluator_with(overrides).evaluate(&observation, &ResponseData::default(), 0).err()?;
+        Some((violation.outcome, violation.reason))
     }
 
     #[test]
-    fn what_must_be_comes_before_what_had_better_be() {
+    fn expect_and_assert_take_precedence_over_warn() {
         let expect = json!({ "body": "x", "certificate_days": 20, "latency": "400ms" });
         let warn = json!({ "certificate_days": 30, "latency": "300ms" });
         let mut spec = json!({ "expect": expect, "assert": ["false"], "warn": warn });
         let (fail, degraded) = (Outcome::Fail, Outcome::Degraded);
-        for (section, field, ends) in [
+        for (section, field, expected) in [
             ("expect", "body", Some((fail, Reason::Body))),
             ("expect", "certificate_days", Some((fail, Reason::CertificateDays))),
             ("expect", "latency", Some((fail, Reason::Latency))),
@@ -281,28 +281,28 @@ mod tests {
             ("warn", "certificate_days", Some((degraded, Reason::CertificateDays))),
             ("warn", "latency", Some((degraded, Reason::Latency))),
         ] {
-            assert_eq!(judged(spec.clone()), ends, "{section}.{field}");
+            assert_eq!(evaluate_sample(spec.clone()), expected, "{section}.{field}");
             if field.is_empty() {
                 spec[section] = json!([]);
             } else if let Some(fields) = spec[section].as_object_mut() {
                 fields.remove(field);
             }
         }
-        assert_eq!(judged(spec), None);
+        assert_eq!(evaluate_sample(spec), None);
     }
 
     #[test]
-    fn only_what_a_rule_looks_at_is_wanted() {
-        let wants = |more| judge(more).wants();
-        let of = |body, headers| Wants { body, headers };
-        assert_eq!(wants(json!({})), of(WantsBody::Count, false));
-        assert_eq!(wants(json!({ "expect": { "body": "x" } })), of(WantsBody::Search, false));
+    fn capture_options_cover_only_what_rules_need() {
+        let options_for = |overrides| evaluator_with(overrides).capture_options();
+        let options = |body, headers| CaptureOptions { body, headers };
+        assert_eq!(options_for(json!({})), options(BodyCapture::Count, false));
+        assert_eq!(options_for(json!({ "expect": { "body": "x" } })), options(BodyCapture::Search, false));
         let headers = json!({ "expect": { "body_without": "x", "headers": { "a": "." } } });
-        assert_eq!(wants(headers), of(WantsBody::Search, true));
-        assert_eq!(wants(json!({ "expect": { "body_regex": "x" } })), of(WantsBody::Whole, false));
+        assert_eq!(options_for(headers), options(BodyCapture::Search, true));
+        assert_eq!(options_for(json!({ "expect": { "body_regex": "x" } })), options(BodyCapture::Buffer, false));
         let status = json!({ "assert": ["response.status == 200"] });
-        assert_eq!(wants(status), of(WantsBody::Count, false));
+        assert_eq!(options_for(status), options(BodyCapture::Count, false));
         let both = json!({ "assert": ["response.json().a == response.headers.b"] });
-        assert_eq!(wants(both), of(WantsBody::Whole, true));
+        assert_eq!(options_for(both), options(BodyCapture::Buffer, true));
     }
 }

@@ -1,6 +1,6 @@
 //! Validates a response against the JSON schemas in `expect.schema` and `warn.schema`.
 
-use super::Judgement;
+use super::Violation;
 use hyperverge_protocol::expression::Facts;
 use hyperverge_protocol::failure::FailureMessage;
 use hyperverge_protocol::limits::MAX_SCHEMA_STEPS;
@@ -11,16 +11,16 @@ use hyperverge_protocol::schema::Schema;
 
 /// A monitor's compiled schemas. They are boxed because few monitors have any.
 #[derive(Debug)]
-pub(super) struct Schemas {
+pub(super) struct SchemaRules {
     expect: Option<Box<Schema>>,
     warn: Option<Box<Schema>>,
 }
 
-impl Schemas {
+impl SchemaRules {
     pub(super) fn new(spec: &MonitorSpec) -> Result<Self, FieldProblem> {
         let compile = |field: &str, source: Option<&serde_json::Value>| {
             let schema = source.map(|source| Schema::compile(source).map(Box::new));
-            schema.transpose().map_err(|rule| FieldProblem::new(field, rule.to_string()))
+            schema.transpose().map_err(|error| FieldProblem::new(field, error.to_string()))
         };
         Ok(Self {
             expect: compile("expect.schema", spec.expect.schema.as_ref())?,
@@ -32,17 +32,17 @@ impl Schemas {
         self.expect.is_none() && self.warn.is_none()
     }
 
-    pub(super) fn must(&self, facts: &Facts<'_>) -> Result<(), Judgement> {
-        judge(self.expect.as_deref(), facts).map_err(|why| Judgement::fail(Reason::Schema, why))
+    pub(super) fn check_required(&self, facts: &Facts<'_>) -> Result<(), Violation> {
+        validate(self.expect.as_deref(), facts).map_err(|message| Violation::fail(Reason::Schema, message))
     }
 
-    pub(super) fn should(&self, facts: &Facts<'_>) -> Result<(), Judgement> {
-        judge(self.warn.as_deref(), facts).map_err(|why| Judgement::degraded(Reason::Schema, why))
+    pub(super) fn check_warnings(&self, facts: &Facts<'_>) -> Result<(), Violation> {
+        validate(self.warn.as_deref(), facts).map_err(|message| Violation::degraded(Reason::Schema, message))
     }
 }
 
-fn judge(schema: Option<&Schema>, facts: &Facts<'_>) -> Result<(), FailureMessage> {
+fn validate(schema: Option<&Schema>, facts: &Facts<'_>) -> Result<(), FailureMessage> {
     let Some(schema) = schema else { return Ok(()) };
-    let answer = facts.body_as_json().map_err(|why| format!("the schema cannot apply: {why}"))?;
-    schema.verify(answer, facts.body_bytes(), facts.factor() * MAX_SCHEMA_STEPS).map_err(Into::into)
+    let body = facts.body_as_json().map_err(|error| format!("the schema cannot apply: {error}"))?;
+    schema.verify(body, facts.body_bytes(), facts.factor() * MAX_SCHEMA_STEPS).map_err(Into::into)
 }

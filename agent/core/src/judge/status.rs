@@ -1,24 +1,24 @@
 //! Checks an HTTP status code against `expect.status`.
 
-use super::Judgement;
+use super::Violation;
 use hyperverge_protocol::failure::{FailureMessage, Observed};
 use hyperverge_protocol::monitor::{MonitorSpec, StatusRange};
 use hyperverge_protocol::outcome::Reason;
 
 #[derive(Debug)]
-pub(super) struct Status(Vec<StatusRange>);
+pub(super) struct StatusRule(Vec<StatusRange>);
 
-impl Status {
+impl StatusRule {
     pub(super) fn new(spec: &MonitorSpec) -> Self {
         Self(spec.expect.status.clone())
     }
 
-    pub(super) fn must(&self, status: u16) -> Result<(), Judgement> {
+    pub(super) fn check_required(&self, status: u16) -> Result<(), Violation> {
         if self.0.iter().any(|range| range.contains(status)) {
             return Ok(());
         }
         let expected: Vec<String> = self.0.iter().map(ToString::to_string).collect();
         let message = FailureMessage::mismatch(Observed::HttpStatus(status), expected.join(", "));
-        Err(Judgement::fail(Reason::Status, message))
+        Err(Violation::fail(Reason::Status, message))
     }
 }

@@ -1,6 +1,6 @@
 //! Detects connections that are open but making no progress.
 
-use crate::limits::{SILENT_MS, UNACKNOWLEDGED_MS};
+use crate::limits::{SILENCE_TIMEOUT_MS, ACK_TIMEOUT_MS};
 
 /// The way in which a session has stalled.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
@@ -13,19 +13,19 @@ pub enum Stall {
 
 /// Tracks a connection's activity to detect stalls. All times are from the boot clock.
 #[derive(Debug, Default)]
-pub struct Progress {
-    packets: u64,
+pub struct StallDetector {
+    packets_received: u64,
     silent_since_ms: Option<i64>,
     unacknowledged_since_ms: Option<i64>,
 }
 
-impl Progress {
+impl StallDetector {
     /// Updates the total number of packets received by the transport.
     ///
     /// Packets still arrive when the control plane is too busy to read, which distinguishes a busy
     /// peer from a dead one.
     pub fn handle_packets(&mut self, packets: u64) {
-        if std::mem::replace(&mut self.packets, packets) != packets {
+        if std::mem::replace(&mut self.packets_received, packets) != packets {
             self.silent_since_ms = None;
         }
     }
@@ -39,15 +39,15 @@ impl Progress {
     }
 
     /// Records that a batch was acknowledged.
-    pub fn handle_acknowledged(&mut self, others_wait: bool, now_ms: i64) {
-        self.unacknowledged_since_ms = others_wait.then_some(now_ms);
+    pub fn handle_acknowledged(&mut self, has_more_in_flight: bool, now_ms: i64) {
+        self.unacknowledged_since_ms = has_more_in_flight.then_some(now_ms);
     }
 
     pub fn stall(&self, now_ms: i64) -> Option<Stall> {
-        let lasts = |since: Option<i64>, limit| since.is_some_and(|since| now_ms - since >= limit);
-        if lasts(self.silent_since_ms, SILENT_MS) {
+        let has_elapsed = |since: Option<i64>, limit| since.is_some_and(|since| now_ms - since >= limit);
+        if has_elapsed(self.silent_since_ms, SILENCE_TIMEOUT_MS) {
             return Some(Stall::Silent);
         }
-        lasts(self.unacknowledged_since_ms, UNACKNOWLEDGED_MS).then_some(Stall::Unacknowledged)
+        has_elapsed(self.unacknowledged_since_ms, ACK_TIMEOUT_MS).then_some(Stall::Unacknowledged)
     }
 }

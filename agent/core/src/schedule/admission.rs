@@ -19,25 +19,25 @@
 
 use super::entry::Entry;
 use crate::limits::{
-    SLOW_EIGHTHS, STARTS_PER_TURN, STARTS_PER_TURN_LEAST, STARTS_PER_TURN_MOST, TURN_US,
+    SLOW_QUOTA_EIGHTHS, INITIAL_STARTS_PER_TICK, MIN_STARTS_PER_TICK, MAX_STARTS_PER_TICK, TARGET_TICK_US,
 };
 use std::collections::BTreeMap;
 
 /// Maximum number of concurrent checks, in total and per target. Both are at least 1.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
-pub struct Caps {
+pub struct ConcurrencyLimits {
     pub in_flight: usize,
     pub per_target: usize,
 }
 
 /// When a confirmation check, which bypasses the queue, is allowed to start.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
-pub(super) enum Admits {
+pub(super) enum StartDecision {
     Now,
     /// There is capacity, but this tick's start limit has been reached.
-    NextTurn,
+    NextTick,
     /// A concurrency limit has been reached, so another check must finish first.
-    Later,
+    AtCapacity,
 }
 
 /// Admission state for one target host.
@@ -45,23 +45,23 @@ pub(super) enum Admits {
 struct Target {
     in_flight: usize,
     /// Entries that are blocked by the per-target limit.
-    parked: Lines,
+    parked: SplitQueue,
 }
 
 /// Entry indices keyed by queue position, split by whether the monitor's last check was slow.
 #[derive(Debug, Default)]
-struct Lines {
-    quick: BTreeMap<u64, usize>,
+struct SplitQueue {
+    fast: BTreeMap<u64, usize>,
     slow: BTreeMap<u64, usize>,
 }
 
-impl Lines {
-    fn of(&mut self, slow: bool) -> &mut BTreeMap<u64, usize> {
-        if slow { &mut self.slow } else { &mut self.quick }
+impl SplitQueue {
+    fn queue_mut(&mut self, is_slow: bool) -> &mut BTreeMap<u64, usize> {
+        if is_slow { &mut self.slow } else { &mut self.fast }
     }
 
     fn clear(&mut self) {
-        self.quick.clear();
+        self.fast.clear();
         self.slow.clear();
     }
 }
@@ -69,116 +69,116 @@ impl Lines {
 /// Enforces concurrency limits on starting checks. See the module documentation.
 #[derive(Debug)]
 pub(super) struct Admission {
-    caps: Caps,
+    limits: ConcurrencyLimits,
     in_flight: usize,
     slow_in_flight: usize,
     targets: Vec<Target>,
-    line: Lines,
-    next_place: u64,
-    per_turn: usize,
-    left_this_turn: usize,
+    ready: SplitQueue,
+    next_queue_position: u64,
+    starts_per_tick: usize,
+    remaining_starts: usize,
 }
 
 impl Admission {
-    pub(super) fn new(caps: Caps) -> Self {
-        let caps = Caps { in_flight: caps.in_flight.max(1), per_target: caps.per_target.max(1) };
+    pub(super) fn new(limits: ConcurrencyLimits) -> Self {
+        let limits = ConcurrencyLimits { in_flight: limits.in_flight.max(1), per_target: limits.per_target.max(1) };
         Self {
-            caps,
+            limits,
             in_flight: 0,
             slow_in_flight: 0,
             targets: Vec::new(),
-            line: Lines::default(),
-            next_place: 0,
-            per_turn: STARTS_PER_TURN,
-            left_this_turn: STARTS_PER_TURN,
+            ready: SplitQueue::default(),
+            next_queue_position: 0,
+            starts_per_tick: INITIAL_STARTS_PER_TICK,
+            remaining_starts: INITIAL_STARTS_PER_TICK,
         }
     }
 
-    pub(super) fn caps(&self) -> Caps {
-        self.caps
+    pub(super) fn limits(&self) -> ConcurrencyLimits {
+        self.limits
     }
 
     /// Clears the queue and per-target state for a new assignment set.
     ///
     /// Running checks still count towards the global limit. Call [`Self::restore_target_in_flight`]
     /// for each running check whose target is in the new set.
-    pub(super) fn clear(&mut self, targets: usize) {
-        self.line.clear();
+    pub(super) fn clear(&mut self, target_count: usize) {
+        self.ready.clear();
         self.targets.clear();
-        self.targets.resize_with(targets, Target::default);
+        self.targets.resize_with(target_count, Target::default);
     }
 
     /// Accounts for a check that is still running from before a reset.
-    pub(super) fn resume(&mut self, slow: bool) {
+    pub(super) fn restore_in_flight(&mut self, is_slow: bool) {
         self.in_flight += 1;
-        self.slow_in_flight += usize::from(slow);
+        self.slow_in_flight += usize::from(is_slow);
     }
 
     /// Counts a check that is still running from the previous assignment set against `target`.
-    pub(super) fn adopt(&mut self, target: usize) {
+    pub(super) fn restore_target_in_flight(&mut self, target: usize) {
         self.targets[target].in_flight += 1;
     }
 
     /// Removes all waiting entries. Running checks still count against their targets.
-    pub(super) fn dismiss(&mut self) {
-        self.line.clear();
+    pub(super) fn clear_queues(&mut self) {
+        self.ready.clear();
         self.targets.iter_mut().for_each(|target| target.parked.clear());
     }
 
     /// Queues an entry at its previous position, or at the back if it has none. Returns the
     /// position.
-    pub(super) fn join(&mut self, position: usize, had: Option<u64>, slow: bool) -> u64 {
-        let place = had.unwrap_or_else(|| {
-            self.next_place += 1;
-            self.next_place
+    pub(super) fn enqueue(&mut self, entry_index: usize, previous_position: Option<u64>, is_slow: bool) -> u64 {
+        let queue_position = previous_position.unwrap_or_else(|| {
+            self.next_queue_position += 1;
+            self.next_queue_position
         });
-        self.line.of(slow).insert(place, position);
-        place
+        self.ready.queue_mut(is_slow).insert(queue_position, entry_index);
+        queue_position
     }
 
     /// Resets the start limit for a new tick.
-    pub(super) fn next_turn(&mut self) {
-        self.left_this_turn = self.per_turn;
+    pub(super) fn start_tick(&mut self) {
+        self.remaining_starts = self.starts_per_tick;
     }
 
     /// Adapts the start limit to the duration of a tick that left checks waiting.
-    pub(super) fn note_turn(&mut self, took_us: i64) {
-        if took_us > TURN_US {
-            self.per_turn = (self.per_turn / 2).max(STARTS_PER_TURN_LEAST);
-        } else if took_us < TURN_US / 2 {
-            let more = (self.per_turn / 8).max(1);
-            self.per_turn = (self.per_turn + more).min(STARTS_PER_TURN_MOST);
+    pub(super) fn record_tick_duration(&mut self, elapsed_us: i64) {
+        if elapsed_us > TARGET_TICK_US {
+            self.starts_per_tick = (self.starts_per_tick / 2).max(MIN_STARTS_PER_TICK);
+        } else if elapsed_us < TARGET_TICK_US / 2 {
+            let increment = (self.starts_per_tick / 8).max(1);
+            self.starts_per_tick = (self.starts_per_tick + increment).min(MAX_STARTS_PER_TICK);
         }
     }
 
     /// Returns `true` if the global concurrency limit allows another check.
-    pub(super) fn has_room(&self) -> bool {
-        self.in_flight < self.caps.in_flight
+    pub(super) fn has_capacity(&self) -> bool {
+        self.in_flight < self.limits.in_flight
     }
 
     /// Returns `true` if a slot is blocked only by the per-tick start limit.
-    pub(super) fn is_held(&self) -> bool {
-        self.left_this_turn == 0 && self.has_room() && self.front().is_some()
+    pub(super) fn is_throttled(&self) -> bool {
+        self.remaining_starts == 0 && self.has_capacity() && self.front().is_some()
     }
 
     /// Decides whether a confirmation check of `target` can start ahead of the queued slots.
-    pub(super) fn admits(&self, target: usize) -> Admits {
-        if !self.has_room() || self.targets[target].in_flight >= self.caps.per_target {
-            return Admits::Later;
+    pub(super) fn admit_confirmation(&self, target: usize) -> StartDecision {
+        if !self.has_capacity() || self.targets[target].in_flight >= self.limits.per_target {
+            return StartDecision::AtCapacity;
         }
-        if self.left_this_turn == 0 { Admits::NextTurn } else { Admits::Now }
+        if self.remaining_starts == 0 { StartDecision::NextTick } else { StartDecision::Now }
     }
 
     /// Dequeues the next entry that is allowed to start, and returns its index.
-    pub(super) fn next<C>(&mut self, entries: &[Entry<C>]) -> Option<usize> {
-        while self.left_this_turn > 0 && self.has_room() {
-            let (place, slow) = self.front()?;
-            let position = self.line.of(slow).remove(&place)?;
-            let target = &mut self.targets[entries[position].target];
-            if target.in_flight < self.caps.per_target {
-                return Some(position);
+    pub(super) fn pop_ready<C>(&mut self, entries: &[Entry<C>]) -> Option<usize> {
+        while self.remaining_starts > 0 && self.has_capacity() {
+            let (queue_position, is_slow) = self.front()?;
+            let entry_index = self.ready.queue_mut(is_slow).remove(&queue_position)?;
+            let target = &mut self.targets[entries[entry_index].target_index];
+            if target.in_flight < self.limits.per_target {
+                return Some(entry_index);
             }
-            target.parked.of(slow).insert(place, position);
+            target.parked.queue_mut(is_slow).insert(queue_position, entry_index);
         }
         None
     }
@@ -186,29 +186,29 @@ impl Admission {
     /// Returns the first queue position that isn't blocked by the slow quota, and whether its
     /// monitor is slow.
     fn front(&self) -> Option<(u64, bool)> {
-        let quick = self.line.quick.first_key_value().map(|(place, _)| (*place, false));
-        let slow = self.line.slow.first_key_value().map(|(place, _)| (*place, true));
-        let first_slow_allowed = if self.slow_in_flight < self.slow_share() { slow } else { None };
-        [quick, first_slow_allowed].into_iter().flatten().min()
+        let fast = self.ready.fast.first_key_value().map(|(queue_position, _)| (*queue_position, false));
+        let first_slow = self.ready.slow.first_key_value().map(|(queue_position, _)| (*queue_position, true));
+        let first_slow_allowed = if self.slow_in_flight < self.slow_quota() { first_slow } else { None };
+        [fast, first_slow_allowed].into_iter().flatten().min()
     }
 
-    fn slow_share(&self) -> usize {
-        (self.caps.in_flight * SLOW_EIGHTHS / 8).max(1)
+    fn slow_quota(&self) -> usize {
+        (self.limits.in_flight * SLOW_QUOTA_EIGHTHS / 8).max(1)
     }
 
     /// Counts a newly started check against the limits.
-    pub(super) fn started(&mut self, target: usize, slow: bool) {
-        self.left_this_turn = self.left_this_turn.saturating_sub(1);
+    pub(super) fn on_check_started(&mut self, target: usize, is_slow: bool) {
+        self.remaining_starts = self.remaining_starts.saturating_sub(1);
         self.in_flight += 1;
-        self.slow_in_flight += usize::from(slow);
+        self.slow_in_flight += usize::from(is_slow);
         self.targets[target].in_flight += 1;
     }
 
     /// Releases a finished check's capacity. `target` is `None` if the target is no longer
     /// assigned.
-    pub(super) fn ended(&mut self, target: Option<usize>, slow: bool) {
+    pub(super) fn on_check_finished(&mut self, target: Option<usize>, is_slow: bool) {
         self.in_flight = self.in_flight.saturating_sub(1);
-        self.slow_in_flight = self.slow_in_flight.saturating_sub(usize::from(slow));
+        self.slow_in_flight = self.slow_in_flight.saturating_sub(usize::from(is_slow));
         if let Some(target) = target {
             let in_flight = &mut self.targets[target].in_flight;
             *in_flight = in_flight.saturating_sub(1);
@@ -220,9 +220,9 @@ impl Admission {
     ///
     /// Called when the target gains capacity, or when an unparked entry didn't use that capacity.
     pub(super) fn unpark(&mut self, target: usize) {
-        for slow in [false, true] {
-            if let Some((place, position)) = self.targets[target].parked.of(slow).pop_first() {
-                self.line.of(slow).insert(place, position);
+        for is_slow in [false, true] {
+            if let Some((queue_position, entry_index)) = self.targets[target].parked.queue_mut(is_slow).pop_first() {
+                self.ready.queue_mut(is_slow).insert(queue_position, entry_index);
             }
         }
     }

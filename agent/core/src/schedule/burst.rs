@@ -19,32 +19,32 @@
 //! wait too long.
 
 #[cfg(doc)]
-use crate::limits::MONITOR_IN_FLIGHT;
-use crate::limits::{ACTIVE_BURSTS, BURST_SKEW_MS, REMEMBERED_BURSTS};
+use crate::limits::MAX_IN_FLIGHT_PER_MONITOR;
+use crate::limits::{MAX_ACTIVE_CONFIRMATIONS, MAX_CONFIRMATION_SKEW_MS, MAX_SEEN_CONFIRMATIONS};
 use hyperverge_protocol::limits::{MAX_CONFIRMATION_TTL, CONFIRMATION_SPACING, STREAK_MAX};
 use std::collections::BTreeMap;
 use uuid::Uuid;
 
 const SPACING_MS: i64 = CONFIRMATION_SPACING.as_millis() as i64;
-const LIFE_MS: i64 = MAX_CONFIRMATION_TTL.as_millis() as i64;
+const LIFETIME_MS: i64 = MAX_CONFIRMATION_TTL.as_millis() as i64;
 
 /// A verified order for a round of confirmation checks. Timestamps are in control plane time.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
-pub struct Burst {
+pub struct ConfirmationRound {
     pub id: Uuid,
     pub monitor: Uuid,
     pub revision: u64,
     /// The round ends after this many failed checks. At least 1.
-    pub failures: u32,
+    pub max_failures: u32,
     /// No check starts before this time.
-    pub asked_ms: i64,
+    pub requested_at_ms: i64,
     /// No check starts at or after this time.
     pub expires_ms: i64,
 }
 
 /// Identifies one check within a confirmation round.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
-pub struct BurstCheck {
+pub struct ConfirmationCheck {
     pub id: Uuid,
     /// One-based index of the check within its round.
     pub index: u32,
@@ -52,7 +52,7 @@ pub struct BurstCheck {
 
 /// The reason that a confirmation order was rejected.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, thiserror::Error, strum::VariantArray)]
-pub enum BurstRefusal {
+pub enum ConfirmationError {
     #[error("this order was already accepted")]
     Known,
     #[error("this order has expired")]
@@ -67,7 +67,7 @@ pub enum BurstRefusal {
     Full,
 }
 
-impl BurstRefusal {
+impl ConfirmationError {
     /// Returns the error's name for logs and metrics.
     pub fn as_str(self) -> &'static str {
         match self {
@@ -83,148 +83,148 @@ impl BurstRefusal {
 
 /// A confirmation round in progress.
 #[derive(Debug, Clone, Copy)]
-pub(super) struct Active {
-    pub(super) burst: Burst,
+pub(super) struct ActiveRound {
+    pub(super) round: ConfirmationRound,
     /// Index of the monitor's entry in the schedule.
-    pub(super) entry: usize,
-    started: u32,
+    pub(super) entry_index: usize,
+    checks_started: u32,
     /// Number of finished checks. All of them failed, since a success ends the round.
-    ended: u32,
+    checks_failed: u32,
     /// When the next check may start, or `None` if the running checks are enough to complete the
     /// round.
-    next_ms: Option<i64>,
+    next_check_ms: Option<i64>,
     /// When the monitor's running check will be old enough for a second check to overlap with it.
-    beside_ms: Option<i64>,
+    overlap_at_ms: Option<i64>,
 }
 
-impl Active {
+impl ActiveRound {
     /// Schedules the next check. Call this when a check starts, and when the latest check finishes.
-    fn set_next(&mut self, now_ms: i64) {
-        let needed = self.started < self.burst.failures;
-        self.next_ms = needed.then(|| now_ms.saturating_add(SPACING_MS));
+    fn schedule_next(&mut self, now_ms: i64) {
+        let needed = self.checks_started < self.round.max_failures;
+        self.next_check_ms = needed.then(|| now_ms.saturating_add(SPACING_MS));
     }
 
     /// Returns `true` if the next check is due. A backward clock step does not delay it.
     pub(super) fn is_due(&self, now_ms: i64) -> bool {
         let due = |next: i64| next <= now_ms || next - now_ms > SPACING_MS;
-        self.burst.asked_ms <= now_ms && self.next_ms.is_some_and(due)
+        self.round.requested_at_ms <= now_ms && self.next_check_ms.is_some_and(due)
     }
 }
 
 /// The active confirmation rounds, and the order IDs needed to reject duplicates.
 #[derive(Debug, Default)]
-pub(super) struct Bursts {
+pub(super) struct Confirmations {
     /// Unfinished rounds, in order of arrival.
-    active: Vec<Active>,
+    active: Vec<ActiveRound>,
     /// The expiry time of each accepted order, keyed by order ID.
-    remembered: BTreeMap<Uuid, i64>,
+    seen_orders: BTreeMap<Uuid, i64>,
 }
 
-impl Bursts {
+impl Confirmations {
     /// Accepts an order, replacing any active round for the same monitor. `entry` is the index of
     /// the monitor's schedule entry.
-    pub(super) fn take(
+    pub(super) fn accept(
         &mut self,
-        burst: Burst,
+        round: ConfirmationRound,
         entry: Option<usize>,
         now_ms: i64,
-    ) -> Result<(), BurstRefusal> {
-        self.end_expired(now_ms);
+    ) -> Result<(), ConfirmationError> {
+        self.remove_expired(now_ms);
         // Retain order IDs past their expiry, because the clock may be stepped back.
-        self.remembered.retain(|_, expires_ms| now_ms < expires_ms.saturating_add(LIFE_MS));
+        self.seen_orders.retain(|_, expires_ms| now_ms < expires_ms.saturating_add(LIFETIME_MS));
 
-        if self.remembered.contains_key(&burst.id) {
-            return Err(BurstRefusal::Known);
+        if self.seen_orders.contains_key(&round.id) {
+            return Err(ConfirmationError::Known);
         }
-        if burst.expires_ms <= now_ms {
-            return Err(BurstRefusal::Expired);
+        if round.expires_ms <= now_ms {
+            return Err(ConfirmationError::Expired);
         }
-        let ahead = |ms: i64, most: i64| ms.saturating_sub(now_ms) > most;
-        if ahead(burst.asked_ms, BURST_SKEW_MS) || ahead(burst.expires_ms, LIFE_MS + BURST_SKEW_MS)
+        let is_too_far_ahead = |ms: i64, limit_ms: i64| ms.saturating_sub(now_ms) > limit_ms;
+        if is_too_far_ahead(round.requested_at_ms, MAX_CONFIRMATION_SKEW_MS) || is_too_far_ahead(round.expires_ms, LIFETIME_MS + MAX_CONFIRMATION_SKEW_MS)
         {
-            return Err(BurstRefusal::TooFar);
+            return Err(ConfirmationError::TooFar);
         }
-        if !(1..=STREAK_MAX).contains(&burst.failures) {
-            return Err(BurstRefusal::Failures);
+        if !(1..=STREAK_MAX).contains(&round.max_failures) {
+            return Err(ConfirmationError::Failures);
         }
 
-        let entry = entry.ok_or(BurstRefusal::NotHeld)?;
-        let replaced = self.active.iter().position(|a| a.burst.monitor == burst.monitor);
-        let others = self.active.len() - usize::from(replaced.is_some());
-        if others >= ACTIVE_BURSTS || self.remembered.len() >= REMEMBERED_BURSTS {
-            return Err(BurstRefusal::Full);
+        let entry_index = entry.ok_or(ConfirmationError::NotHeld)?;
+        let replaced = self.active.iter().position(|active| active.round.monitor == round.monitor);
+        let other_count = self.active.len() - usize::from(replaced.is_some());
+        if other_count >= MAX_ACTIVE_CONFIRMATIONS || self.seen_orders.len() >= MAX_SEEN_CONFIRMATIONS {
+            return Err(ConfirmationError::Full);
         }
 
         if let Some(replaced) = replaced {
             self.active.remove(replaced);
         }
-        self.remembered.insert(burst.id, burst.expires_ms);
-        let next_ms = Some(now_ms.max(burst.asked_ms));
-        self.active.push(Active { burst, entry, started: 0, ended: 0, next_ms, beside_ms: None });
+        self.seen_orders.insert(round.id, round.expires_ms);
+        let next_check_ms = Some(now_ms.max(round.requested_at_ms));
+        self.active.push(ActiveRound { round, entry_index, checks_started: 0, checks_failed: 0, next_check_ms, overlap_at_ms: None });
         Ok(())
     }
 
     /// Removes expired rounds, and rounds that now start far in the future because the clock was
     /// stepped back.
-    pub(super) fn end_expired(&mut self, now_ms: i64) {
-        let ahead = now_ms.saturating_add(BURST_SKEW_MS);
-        self.active.retain(|a| now_ms < a.burst.expires_ms && a.burst.asked_ms <= ahead);
+    pub(super) fn remove_expired(&mut self, now_ms: i64) {
+        let latest_start_ms = now_ms.saturating_add(MAX_CONFIRMATION_SKEW_MS);
+        self.active.retain(|active| now_ms < active.round.expires_ms && active.round.requested_at_ms <= latest_start_ms);
     }
 
     /// Cancels all rounds. Their order IDs are retained for deduplication.
-    pub(super) fn end_all(&mut self) {
+    pub(super) fn cancel_all(&mut self) {
         self.active.clear();
     }
 
     /// Updates entry indices after the assignment set changes. Rounds for which `find_entry`
     /// returns `None` are cancelled.
-    pub(super) fn renew(&mut self, entry: impl Fn(Uuid, u64) -> Option<usize>) {
+    pub(super) fn reindex(&mut self, find_entry: impl Fn(Uuid, u64) -> Option<usize>) {
         self.active.retain_mut(|active| {
-            let at = entry(active.burst.monitor, active.burst.revision);
-            active.entry = at.unwrap_or_default();
-            at.is_some()
+            let index = find_entry(active.round.monitor, active.round.revision);
+            active.entry_index = index.unwrap_or_default();
+            index.is_some()
         });
     }
 
-    pub(super) fn active(&self) -> &[Active] {
+    pub(super) fn active(&self) -> &[ActiveRound] {
         &self.active
     }
 
     /// Records the start of the next check in an active round.
-    pub(super) fn started(&mut self, place: usize, now_ms: i64) -> BurstCheck {
-        let active = &mut self.active[place];
-        active.started += 1;
-        active.beside_ms = None;
-        active.set_next(now_ms);
-        BurstCheck { id: active.burst.id, index: active.started }
+    pub(super) fn on_check_started(&mut self, round_index: usize, now_ms: i64) -> ConfirmationCheck {
+        let active = &mut self.active[round_index];
+        active.checks_started += 1;
+        active.overlap_at_ms = None;
+        active.schedule_next(now_ms);
+        ConfirmationCheck { id: active.round.id, index: active.checks_started }
     }
 
     /// Returns `true` and schedules a retry if the monitor's running check is too recent for
     /// another check to overlap with it.
-    pub(super) fn is_too_soon(&mut self, place: usize, ran_ms: i64, now_ms: i64) -> bool {
-        let too_soon = ran_ms < SPACING_MS;
+    pub(super) fn defer_if_too_soon(&mut self, round_index: usize, elapsed_ms: i64, now_ms: i64) -> bool {
+        let too_soon = elapsed_ms < SPACING_MS;
         if too_soon {
-            let beside_ms = now_ms.saturating_add(SPACING_MS - ran_ms.max(0));
-            self.active[place].beside_ms = Some(beside_ms);
+            let overlap_at_ms = now_ms.saturating_add(SPACING_MS - elapsed_ms.max(0));
+            self.active[round_index].overlap_at_ms = Some(overlap_at_ms);
         }
         too_soon
     }
 
     /// Records a check's result. Does nothing if the round has already ended.
-    pub(super) fn ended(&mut self, check: BurstCheck, succeeded: bool, now_ms: i64) {
-        let Some(place) = self.active.iter().position(|a| a.burst.id == check.id) else { return };
-        let active = &mut self.active[place];
-        active.ended += 1;
-        if succeeded || active.ended >= active.burst.failures {
-            self.active.remove(place);
-        } else if check.index == active.started {
-            active.set_next(now_ms);
+    pub(super) fn on_check_finished(&mut self, check: ConfirmationCheck, succeeded: bool, now_ms: i64) {
+        let Some(round_index) = self.active.iter().position(|active| active.round.id == check.id) else { return };
+        let active = &mut self.active[round_index];
+        active.checks_failed += 1;
+        if succeeded || active.checks_failed >= active.round.max_failures {
+            self.active.remove(round_index);
+        } else if check.index == active.checks_started {
+            active.schedule_next(now_ms);
         }
     }
 
     /// Returns the earliest time after `after_ms` at which a check may start.
-    pub(super) fn next_after(&self, seen_ms: Option<i64>) -> Option<i64> {
-        let times = self.active.iter().flat_map(|active| [active.next_ms, active.beside_ms]);
-        times.flatten().filter(|next| seen_ms.is_none_or(|seen| *next > seen)).min()
+    pub(super) fn next_wakeup_after(&self, after_ms: Option<i64>) -> Option<i64> {
+        let times = self.active.iter().flat_map(|active| [active.next_check_ms, active.overlap_at_ms]);
+        times.flatten().filter(|next| after_ms.is_none_or(|after| *next > after)).min()
     }
 }

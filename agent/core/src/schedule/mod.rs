@@ -32,15 +32,15 @@ mod slot;
 mod tests;
 mod waiting;
 
-use crate::limits::{HOLD_MS, JUMP_MS, LATE_PER_SECOND, MONITOR_IN_FLIGHT, SLOW_MS};
-use crate::missed::{Missed, MissedReason};
-pub use admission::Caps;
-use admission::{Admission, Admits};
-use burst::Bursts;
-pub use burst::{Burst, BurstCheck, BurstRefusal};
-pub use slot::{Assigned, Due, Effect, Now, Resume, Ticket};
+use crate::limits::{MAX_SLOT_WAIT_MS, CLOCK_JUMP_THRESHOLD_MS, LATE_STARTS_PER_SECOND, MAX_IN_FLIGHT_PER_MONITOR, SLOW_CHECK_THRESHOLD_MS};
+use crate::missed::{MissedRange, MissedReason};
+pub use admission::ConcurrencyLimits;
+use admission::{Admission, StartDecision};
+use burst::Confirmations;
+pub use burst::{ConfirmationRound, ConfirmationCheck, ConfirmationError};
+pub use slot::{AssignedMonitor, DueCheck, Effect, Now, ResumeState, Ticket};
 
-use entry::{Entry, Queue, Waiting};
+use entry::{Entry, Queue, WaitingSlot};
 use hyperverge_protocol::outcome::Outcome;
 use std::cmp::Reverse;
 use std::collections::{BTreeMap, BTreeSet, BinaryHeap, VecDeque};
@@ -48,26 +48,26 @@ use std::sync::Arc;
 use uuid::Uuid;
 
 /// A monitor ID and revision, which together identify one sequence of slot numbers.
-type Series = (Uuid, u64);
+type SeriesKey = (Uuid, u64);
 
 #[derive(Debug)]
-struct Running {
+struct RunningCheck {
     monitor: Uuid,
     revision: u64,
     slot: i64,
     due_ms: i64,
     /// Set if this is a confirmation check, which does not own a slot.
-    burst: Option<BurstCheck>,
+    confirmation: Option<ConfirmationCheck>,
     started_boot_ms: i64,
     /// Whether the check counts against the quota for slow monitors.
-    slow: bool,
+    is_slow: bool,
     host: Arc<str>,
     /// Index of the check's target, or `None` if the target is no longer assigned.
-    target: Option<usize>,
+    target_index: Option<usize>,
     /// Whether the check started before a [`Schedule::reset`], which invalidates its slot number.
-    outdated: bool,
+    is_stale: bool,
     /// Index of the monitor's entry, or `None` if the monitor is no longer assigned.
-    entry: Option<usize>,
+    entry_index: Option<usize>,
 }
 
 /// A state machine that decides when to start each check. See the module documentation.
@@ -75,30 +75,30 @@ struct Running {
 pub struct Schedule<C> {
     entries: Vec<Entry<C>>,
     /// Min-heap of `(due time, entry index)` for each entry's next slot.
-    heap: BinaryHeap<Reverse<(i64, usize)>>,
+    upcoming: BinaryHeap<Reverse<(i64, usize)>>,
     admission: Admission,
     /// Entries with a late slot, ordered so that the entry whose next slot is furthest away comes
     /// first.
-    late: BTreeSet<(Reverse<i64>, usize)>,
+    late_queue: BTreeSet<(Reverse<i64>, usize)>,
     /// When the next late slot may start.
-    late_next_ms: i64,
+    next_late_start_ms: i64,
     /// Delay between starting late slots of infrequent monitors.
-    late_pace_ms: i64,
+    late_spacing_ms: i64,
     /// `(deadline, entry index, ticket)` of each waiting slot, in deadline order. Slots that are no
     /// longer waiting are removed lazily from the front.
-    holds: VecDeque<(i64, usize, Ticket)>,
-    running: BTreeMap<Ticket, Running>,
-    bursts: Bursts,
+    wait_deadlines: VecDeque<(i64, usize, Ticket)>,
+    running: BTreeMap<Ticket, RunningCheck>,
+    confirmations: Confirmations,
     /// Whether a confirmation check is blocked only by the per-tick start limit.
-    burst_held: bool,
+    is_confirmation_throttled: bool,
     /// `(due time, ticket)` of each due slot that has neither finished nor been missed.
-    open: BTreeSet<(i64, Ticket)>,
+    outstanding: BTreeSet<(i64, Ticket)>,
     effects: VecDeque<Effect<C>>,
-    resume: Resume,
+    resume: ResumeState,
     next_ticket: u64,
-    last_look_ms: Option<i64>,
+    last_tick_ms: Option<i64>,
     /// All slots due up to this time have been started, queued or reported as missed.
-    frontier_ms: Option<i64>,
+    processed_through_ms: Option<i64>,
     expires_boot_ms: i64,
     idle: bool,
     stopped: bool,
@@ -106,24 +106,24 @@ pub struct Schedule<C> {
 
 impl<C: Clone> Schedule<C> {
     /// Creates a schedule with no assignments.
-    pub fn new(caps: Caps, resume: Resume) -> Self {
+    pub fn new(limits: ConcurrencyLimits, resume: ResumeState) -> Self {
         Self {
             entries: Vec::new(),
-            heap: BinaryHeap::new(),
-            admission: Admission::new(caps),
-            late: BTreeSet::new(),
-            late_next_ms: i64::MIN,
-            late_pace_ms: 1_000 / LATE_PER_SECOND,
-            holds: VecDeque::new(),
+            upcoming: BinaryHeap::new(),
+            admission: Admission::new(limits),
+            late_queue: BTreeSet::new(),
+            next_late_start_ms: i64::MIN,
+            late_spacing_ms: 1_000 / LATE_STARTS_PER_SECOND,
+            wait_deadlines: VecDeque::new(),
             running: BTreeMap::new(),
-            bursts: Bursts::default(),
-            burst_held: false,
-            open: BTreeSet::new(),
+            confirmations: Confirmations::default(),
+            is_confirmation_throttled: false,
+            outstanding: BTreeSet::new(),
             effects: VecDeque::new(),
             resume,
             next_ticket: 0,
-            last_look_ms: None,
-            frontier_ms: None,
+            last_tick_ms: None,
+            processed_through_ms: None,
             expires_boot_ms: i64::MIN,
             idle: true,
             stopped: false,
@@ -132,63 +132,63 @@ impl<C: Clone> Schedule<C> {
 
     /// Queues all slots that have become due, and starts as many as the limits allow.
     pub fn handle_timeout(&mut self, now: Now) {
-        let jumped = self.last_look_ms.is_some_and(|last| now.control_ms - last > JUMP_MS);
-        self.last_look_ms = Some(now.control_ms);
+        let clock_jumped = self.last_tick_ms.is_some_and(|last| now.control_ms - last > CLOCK_JUMP_THRESHOLD_MS);
+        self.last_tick_ms = Some(now.control_ms);
         if now.boot_ms >= self.expires_boot_ms && !self.idle {
             self.go_idle();
         }
-        if self.frontier_ms.is_some_and(|frontier| frontier - now.control_ms > JUMP_MS) {
-            self.step_back(now.control_ms);
+        if self.processed_through_ms.is_some_and(|frontier| frontier - now.control_ms > CLOCK_JUMP_THRESHOLD_MS) {
+            self.rewind(now.control_ms);
         }
         if self.idle || self.stopped {
             return;
         }
 
-        if jumped {
+        if clock_jumped {
             // Extend the deadlines of waiting slots, so that the jump doesn't make them expire.
-            self.hold_again((now.control_ms.saturating_add(HOLD_MS), i64::MAX));
+            self.clamp_deadlines((now.control_ms.saturating_add(MAX_SLOT_WAIT_MS), i64::MAX));
         }
-        let reason = if jumped { MissedReason::Suspend } else { MissedReason::Overload };
-        self.open_due(now.control_ms, reason);
-        self.frontier_ms = self.frontier_ms.max(Some(now.control_ms));
+        let reason = if clock_jumped { MissedReason::Suspend } else { MissedReason::Overload };
+        self.queue_due_slots(now.control_ms, reason);
+        self.processed_through_ms = self.processed_through_ms.max(Some(now.control_ms));
 
-        self.admission.next_turn();
-        self.release(now);
-        self.give_up(now.control_ms);
+        self.admission.start_tick();
+        self.start_ready_checks(now);
+        self.expire_waiting_slots(now.control_ms);
     }
 
     /// Accepts an order for confirmation checks. The caller must have verified its signature.
-    pub fn handle_burst(&mut self, burst: Burst, now: Now) -> Result<(), BurstRefusal> {
-        let holds = |entry: &Entry<C>| {
-            let held = entry.last_slot.is_none();
-            held && entry.assigned.series() == (burst.monitor, burst.revision)
+    pub fn handle_confirmation(&mut self, round: ConfirmationRound, now: Now) -> Result<(), ConfirmationError> {
+        let matches_round = |entry: &Entry<C>| {
+            let is_assigned = entry.last_slot.is_none();
+            is_assigned && entry.assignment.series_key() == (round.monitor, round.revision)
         };
-        let works = !self.idle && !self.stopped;
-        let entry = if works { self.entries.iter().position(holds) } else { None };
-        self.bursts.take(burst, entry, now.control_ms)?;
-        self.release(now);
+        let is_active = !self.idle && !self.stopped;
+        let entry = if is_active { self.entries.iter().position(matches_round) } else { None };
+        self.confirmations.accept(round, entry, now.control_ms)?;
+        self.start_ready_checks(now);
         Ok(())
     }
 
     /// Reports how long it took for all spawned checks to be polled. Call this before
     /// [`Self::handle_timeout`] whenever [`Self::is_throttled`] returns `true`.
-    pub fn handle_turn(&mut self, took_us: i64) {
-        self.admission.note_turn(took_us);
+    pub fn record_tick_duration(&mut self, elapsed_us: i64) {
+        self.admission.record_tick_duration(elapsed_us);
     }
 
     /// Returns `true` if checks are blocked only by the per-tick start limit.
-    pub fn is_held(&self) -> bool {
-        self.burst_held || self.admission.is_held()
+    pub fn is_throttled(&self) -> bool {
+        self.is_confirmation_throttled || self.admission.is_throttled()
     }
 
     /// Returns `true` if the result should be sent promptly, because it is from a confirmation
     /// check or differs from the monitor's previous result.
     ///
     /// Must be called before [`Self::handle_finished`].
-    pub fn is_news(&self, ticket: Ticket, outcome: Outcome) -> bool {
+    pub fn is_urgent(&self, ticket: Ticket, outcome: Outcome) -> bool {
         self.running.get(&ticket).is_some_and(|running| {
-            let entry = running.entry.and_then(|position| self.entries.get(position));
-            running.burst.is_some() || entry.is_some_and(|e| e.failing == is_success(outcome))
+            let entry = running.entry_index.and_then(|entry_index| self.entries.get(entry_index));
+            running.confirmation.is_some() || entry.is_some_and(|entry| entry.is_failing == is_success(outcome))
         })
     }
 
@@ -200,30 +200,30 @@ impl<C: Clone> Schedule<C> {
     /// Releases a check's capacity. `succeeded` is `None` if the check was abandoned.
     fn finish(&mut self, ticket: Ticket, succeeded: Option<bool>, now: Now) {
         let Some(running) = self.running.remove(&ticket) else { return };
-        match running.burst {
-            Some(check) => self.bursts.ended(check, succeeded.unwrap_or(false), now.control_ms),
+        match running.confirmation {
+            Some(check) => self.confirmations.on_check_finished(check, succeeded.unwrap_or(false), now.control_ms),
             None => {
-                self.open.remove(&(running.due_ms, ticket));
+                self.outstanding.remove(&(running.due_ms, ticket));
             }
         }
 
-        self.admission.ended(running.target, running.slow);
-        if let Some(position) = running.entry {
-            let slow = now.boot_ms.saturating_sub(running.started_boot_ms) >= SLOW_MS;
-            self.entries[position].has_ended(running.started_boot_ms, slow, succeeded);
-            self.enqueue(position);
+        self.admission.on_check_finished(running.target_index, running.is_slow);
+        if let Some(entry_index) = running.entry_index {
+            let is_slow = now.boot_ms.saturating_sub(running.started_boot_ms) >= SLOW_CHECK_THRESHOLD_MS;
+            self.entries[entry_index].on_check_finished(running.started_boot_ms, is_slow, succeeded);
+            self.enqueue(entry_index);
         }
         if !self.stopped {
-            self.release(now);
+            self.start_ready_checks(now);
         }
     }
 
     /// Records that a started check will produce no result, and reports its slot (if any) as
     /// missed.
     pub fn handle_abandoned(&mut self, ticket: Ticket, reason: MissedReason, now: Now) {
-        let owns_slot = |running: &&Running| !running.outdated && running.burst.is_none();
+        let owns_slot = |running: &&RunningCheck| !running.is_stale && running.confirmation.is_none();
         if let Some(running) = self.running.get(&ticket).filter(owns_slot) {
-            let missed = Missed::one(running.monitor, running.revision, running.slot, reason);
+            let missed = MissedRange::single(running.monitor, running.revision, running.slot, reason);
             self.effects.push_back(Effect::Missed(missed));
         }
         self.finish(ticket, None, now);
@@ -239,23 +239,23 @@ impl<C: Clone> Schedule<C> {
 
     /// Discards all assignments without reporting their slots as missed. Call this when switching
     /// to a different time source. Running checks may still finish.
-    pub fn reset(&mut self, resume: Resume) {
+    pub fn reset(&mut self, resume: ResumeState) {
         let running = std::mem::take(&mut self.running);
-        let mut bursts = std::mem::take(&mut self.bursts);
-        bursts.end_all();
+        let mut confirmations = std::mem::take(&mut self.confirmations);
+        confirmations.cancel_all();
         let ticket = self.next_ticket;
         let stopped = self.stopped;
 
-        *self = Self::new(self.admission.caps(), resume);
+        *self = Self::new(self.admission.limits(), resume);
         self.next_ticket = ticket;
         self.stopped = stopped;
         self.running = running;
-        self.bursts = bursts;
+        self.confirmations = confirmations;
         for running in self.running.values_mut() {
-            running.entry = None;
-            running.target = None;
-            running.outdated = true;
-            self.admission.resume(running.slow);
+            running.entry_index = None;
+            running.target_index = None;
+            running.is_stale = true;
+            self.admission.restore_in_flight(running.is_slow);
         }
     }
 
@@ -269,22 +269,22 @@ impl<C: Clone> Schedule<C> {
         if self.idle || self.stopped {
             return None;
         }
-        let due = self.heap.peek().map(|Reverse((due_ms, _))| *due_ms);
-        let hold = self.holds.front().map(|(until_ms, _, _)| *until_ms);
-        let paced = !self.late.is_empty() && self.admission.has_room();
-        let late = paced.then_some(self.late_next_ms);
+        let due = self.upcoming.peek().map(|Reverse((due_ms, _))| *due_ms);
+        let wait_deadline = self.wait_deadlines.front().map(|(until_ms, _, _)| *until_ms);
+        let can_start_late = !self.late_queue.is_empty() && self.admission.has_capacity();
+        let late = can_start_late.then_some(self.next_late_start_ms);
         // Confirmation checks that were already due need no timer: they start when another check
         // finishes.
-        let burst = self.bursts.next_after(self.last_look_ms);
-        [due, hold, late, burst].into_iter().flatten().min()
+        let confirmation = self.confirmations.next_wakeup_after(self.last_tick_ms);
+        [due, wait_deadline, late, confirmation].into_iter().flatten().min()
     }
 
     /// Returns the latest time, up to `now_ms`, through which every due slot has finished or been
     /// reported as missed. Returns `None` until the first assignment set is applied.
     pub fn complete_through(&self, now_ms: i64) -> Option<i64> {
-        let frontier = self.frontier_ms?.min(now_ms);
-        let held_back = self.open.first().map(|(due_ms, _)| due_ms.saturating_sub(1));
-        Some(held_back.map_or(frontier, |held| held.min(frontier)))
+        let processed_through = self.processed_through_ms?.min(now_ms);
+        let before_outstanding = self.outstanding.first().map(|(due_ms, _)| due_ms.saturating_sub(1));
+        Some(before_outstanding.map_or(processed_through, |limit| limit.min(processed_through)))
     }
 
     /// Returns the tickets of all running checks.
@@ -298,70 +298,70 @@ impl<C: Clone> Schedule<C> {
     }
 
     /// Returns the number of assignments in the current set.
-    pub fn assignments(&self) -> usize {
+    pub fn assignment_count(&self) -> usize {
         self.entries.iter().filter(|entry| entry.last_slot.is_none()).count()
     }
 
     fn go_idle(&mut self) {
         self.idle = true;
-        self.bursts.end_all();
-        self.burst_held = false;
-        self.admission.dismiss();
-        self.late.clear();
-        self.holds.clear();
-        for position in 0..self.entries.len() {
-            self.entries[position].leave_queues();
-            self.close(position, MissedReason::Stopped);
+        self.confirmations.cancel_all();
+        self.is_confirmation_throttled = false;
+        self.admission.clear_queues();
+        self.late_queue.clear();
+        self.wait_deadlines.clear();
+        for entry_index in 0..self.entries.len() {
+            self.entries[entry_index].leave_all_queues();
+            self.drop_waiting_slot(entry_index, MissedReason::Stopped);
         }
     }
 
-    fn release(&mut self, now: Now) {
-        self.release_bursts(now);
-        self.admit_late(now.control_ms);
-        while let Some(position) = self.admission.next(&self.entries) {
-            match self.entries[position].leave(Queue::Ready) {
-                Some(waiting) => self.start(position, waiting, now),
-                None => self.admission.unpark(self.entries[position].target),
+    fn start_ready_checks(&mut self, now: Now) {
+        self.start_confirmations(now);
+        self.promote_late_slots(now.control_ms);
+        while let Some(entry_index) = self.admission.pop_ready(&self.entries) {
+            match self.entries[entry_index].leave_queue(Queue::Ready) {
+                Some(waiting) => self.start_slot(entry_index, waiting, now),
+                None => self.admission.unpark(self.entries[entry_index].target_index),
             }
         }
     }
 
-    fn start(&mut self, position: usize, waiting: Waiting, now: Now) {
-        self.entries[position].waiting = None;
-        let Waiting { slot, due_ms, ticket, .. } = waiting;
-        self.launch(position, ticket, (slot, due_ms), None, now);
+    fn start_slot(&mut self, entry_index: usize, waiting: WaitingSlot, now: Now) {
+        self.entries[entry_index].waiting = None;
+        let WaitingSlot { slot, due_ms, ticket, .. } = waiting;
+        self.launch(entry_index, ticket, (slot, due_ms), None, now);
     }
 
     /// Starts any due confirmation checks that the limits allow. They take priority over scheduled
     /// slots.
-    fn release_bursts(&mut self, now: Now) {
-        self.burst_held = false;
-        self.bursts.end_expired(now.control_ms);
-        for place in 0..self.bursts.active().len() {
-            let active = self.bursts.active()[place];
-            let entry = &self.entries[active.entry];
-            if !active.is_due(now.control_ms) || entry.in_flight >= MONITOR_IN_FLIGHT {
+    fn start_confirmations(&mut self, now: Now) {
+        self.is_confirmation_throttled = false;
+        self.confirmations.remove_expired(now.control_ms);
+        for round_index in 0..self.confirmations.active().len() {
+            let active = self.confirmations.active()[round_index];
+            let entry = &self.entries[active.entry_index];
+            if !active.is_due(now.control_ms) || entry.in_flight >= MAX_IN_FLIGHT_PER_MONITOR {
                 continue;
             }
             // Only overlap with a running check if that check appears to be hanging.
-            let ran_ms = now.boot_ms.saturating_sub(entry.started_boot_ms);
-            if entry.in_flight > 0 && self.bursts.is_too_soon(place, ran_ms, now.control_ms) {
+            let elapsed_ms = now.boot_ms.saturating_sub(entry.started_boot_ms);
+            if entry.in_flight > 0 && self.confirmations.defer_if_too_soon(round_index, elapsed_ms, now.control_ms) {
                 continue;
             }
-            match self.admission.admits(entry.target) {
-                Admits::Now => {
-                    let slot = entry.assigned.slot_at(now.control_ms);
-                    let check = self.bursts.started(place, now.control_ms);
-                    let ticket = self.ticket();
-                    self.launch(active.entry, ticket, (slot, now.control_ms), Some(check), now);
+            match self.admission.admit_confirmation(entry.target_index) {
+                StartDecision::Now => {
+                    let slot = entry.assignment.slot_at(now.control_ms);
+                    let check = self.confirmations.on_check_started(round_index, now.control_ms);
+                    let ticket = self.allocate_ticket();
+                    self.launch(active.entry_index, ticket, (slot, now.control_ms), Some(check), now);
                 }
-                Admits::NextTurn => self.burst_held = true,
-                Admits::Later => {}
+                StartDecision::NextTick => self.is_confirmation_throttled = true,
+                StartDecision::AtCapacity => {}
             }
         }
     }
 
-    fn ticket(&mut self) -> Ticket {
+    fn allocate_ticket(&mut self) -> Ticket {
         let ticket = Ticket(self.next_ticket);
         self.next_ticket += 1;
         ticket
@@ -369,34 +369,34 @@ impl<C: Clone> Schedule<C> {
 
     fn launch(
         &mut self,
-        position: usize,
+        entry_index: usize,
         ticket: Ticket,
         (slot, due_ms): (i64, i64),
-        burst: Option<BurstCheck>,
+        confirmation: Option<ConfirmationCheck>,
         now: Now,
     ) {
-        let entry = &mut self.entries[position];
-        entry.has_started(now.boot_ms);
-        let (monitor, revision) = (entry.assigned.monitor, entry.assigned.revision);
-        let check = entry.assigned.check.clone();
-        let (target, slow) = (entry.target, entry.slow);
-        self.admission.started(target, slow);
+        let entry = &mut self.entries[entry_index];
+        entry.on_check_started(now.boot_ms);
+        let (monitor, revision) = (entry.assignment.monitor, entry.assignment.revision);
+        let check = entry.assignment.check.clone();
+        let (target, is_slow) = (entry.target_index, entry.is_slow);
+        self.admission.on_check_started(target, is_slow);
 
-        let running = Running {
+        let running = RunningCheck {
             monitor,
             revision,
             slot,
             due_ms,
-            burst,
+            confirmation,
             started_boot_ms: now.boot_ms,
-            slow,
-            host: entry.assigned.target.clone(),
-            target: Some(target),
-            outdated: false,
-            entry: Some(position),
+            is_slow,
+            host: entry.assignment.target.clone(),
+            target_index: Some(target),
+            is_stale: false,
+            entry_index: Some(entry_index),
         };
         self.running.insert(ticket, running);
-        let due = Due { ticket, monitor, revision, slot, due_ms, burst, check };
+        let due = DueCheck { ticket, monitor, revision, slot, due_ms, confirmation, check };
         self.effects.push_back(Effect::Start(due));
     }
 }

@@ -1,14 +1,14 @@
 //! Inputs and outputs of the schedule.
 
-use super::burst::BurstCheck;
-use crate::missed::Missed;
+use super::burst::ConfirmationCheck;
+use crate::missed::MissedRange;
 use std::collections::BTreeSet;
 use std::sync::Arc;
 use uuid::Uuid;
 
 /// A monitor assigned to this agent. `check` is the caller's data for running the check.
 #[derive(Debug, Clone, PartialEq, Eq)]
-pub struct Assigned<C> {
+pub struct AssignedMonitor<C> {
     pub monitor: Uuid,
     pub revision: u64,
     pub anchor_ms: i64,
@@ -23,13 +23,13 @@ pub struct Assigned<C> {
     pub check: C,
 }
 
-impl<C> Assigned<C> {
+impl<C> AssignedMonitor<C> {
     /// Returns the control plane time at which `slot` is due.
     pub fn due_ms(&self, slot: i64) -> i64 {
-        let begins = self.anchor_ms.saturating_add(slot.saturating_mul(self.interval_ms.max(1)));
-        let ends = begins.saturating_add(self.interval_ms);
-        let first = self.first_due_ms.filter(|first| (begins..ends).contains(first));
-        first.unwrap_or(begins)
+        let start = self.anchor_ms.saturating_add(slot.saturating_mul(self.interval_ms.max(1)));
+        let end = start.saturating_add(self.interval_ms);
+        let first = self.first_due_ms.filter(|first| (start..end).contains(first));
+        first.unwrap_or(start)
     }
 
     /// Returns the latest slot that is due at `control_ms`.
@@ -49,12 +49,12 @@ pub struct Now {
 /// The slots that a previous process already reported. Slots in the future are ignored, because
 /// they imply that the clock was stepped back.
 #[derive(Debug, Clone, Default)]
-pub struct Resume {
+pub struct ResumeState {
     /// All slots up to this time have a spooled result or were reported as missed.
     pub complete_through_ms: Option<i64>,
     /// Slots after `complete_through_ms` that are also in a sealed batch, as
     /// `(monitor, revision, slot)`.
-    pub sealed: BTreeSet<(Uuid, u64, i64)>,
+    pub reported_slots: BTreeSet<(Uuid, u64, i64)>,
 }
 
 /// Identifies a started check until it is finished or abandoned.
@@ -63,7 +63,7 @@ pub struct Ticket(pub(super) u64);
 
 /// A scheduled check or confirmation check that should start now.
 #[derive(Debug, Clone, PartialEq, Eq)]
-pub struct Due<C> {
+pub struct DueCheck<C> {
     pub ticket: Ticket,
     pub monitor: Uuid,
     pub revision: u64,
@@ -71,13 +71,13 @@ pub struct Due<C> {
     pub slot: i64,
     /// When the check was due. A confirmation check uses its start time.
     pub due_ms: i64,
-    pub burst: Option<BurstCheck>,
+    pub confirmation: Option<ConfirmationCheck>,
     pub check: C,
 }
 
 /// An action for the caller to perform.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub enum Effect<C> {
-    Start(Due<C>),
-    Missed(Missed),
+    Start(DueCheck<C>),
+    Missed(MissedRange),
 }

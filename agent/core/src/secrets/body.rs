@@ -6,52 +6,52 @@
 //! any length. A new format only needs special handling if servers would echo its values in a
 //! different encoding.
 
-use super::gather::{Found, tells};
+use super::gather::{SecretCollector, is_sensitive_name};
 
 /// Minimum length for a value without a sensitive name to be treated as a secret. Redacting shorter
 /// words, such as `user` or `true`, would make responses unreadable.
-const PART_BYTES: usize = 6;
+const MIN_UNNAMED_SECRET_BYTES: usize = 6;
 /// Characters that delimit values in most formats, in addition to whitespace and [`QUOTES`].
-const MARKS: &[char] = &[':', '=', '<', '>', '&', ',', ';', '(', ')', '{', '}', '[', ']'];
+const DELIMITERS: &[char] = &[':', '=', '<', '>', '&', ',', ';', '(', ')', '{', '}', '[', ']'];
 const QUOTES: &[char] = &['"', '\'', '`'];
 
-impl Found {
+impl SecretCollector {
     /// Adds the whole body, its tokens, and any values with sensitive names.
-    pub(super) fn body(&mut self, body: &str) {
-        self.text(body);
-        self.parts(body);
-        if self.documents(body).is_err() {
+    pub(super) fn add_body(&mut self, body: &str) {
+        self.add(body);
+        self.add_tokens(body);
+        if self.add_json_documents(body).is_err() {
             for (name, value) in url::form_urlencoded::parse(body.as_bytes()) {
-                self.value(tells(&name), &value);
+                self.add_value(is_sensitive_name(&name), &value);
                 // The value may embed another format, such as JSON.
-                self.parts(&value);
+                self.add_tokens(&value);
             }
-            body.lines().for_each(|line| self.setting(line));
-            self.markup(body);
+            body.lines().for_each(|line| self.add_key_value(line));
+            self.add_xml(body);
         }
     }
 
     /// Adds the values of one or more JSON documents.
-    pub(super) fn documents(&mut self, body: &str) -> Result<(), serde_json::Error> {
+    pub(super) fn add_json_documents(&mut self, body: &str) -> Result<(), serde_json::Error> {
         for document in serde_json::Deserializer::from_str(body).into_iter() {
-            self.json(&document?, false);
+            self.add_json(&document?, false);
         }
         Ok(())
     }
 
-    fn json(&mut self, json: &serde_json::Value, named: bool) {
+    fn add_json(&mut self, json: &serde_json::Value, is_sensitive: bool) {
         match json {
             serde_json::Value::String(text) => {
-                self.value(named, text);
+                self.add_value(is_sensitive, text);
                 // The string may embed another format, such as GraphQL.
-                self.parts(text);
+                self.add_tokens(text);
             }
-            serde_json::Value::Number(number) if named => self.text(&number.to_string()),
+            serde_json::Value::Number(number) if is_sensitive => self.add(&number.to_string()),
             serde_json::Value::Array(values) => {
-                values.iter().for_each(|value| self.json(value, named));
+                values.iter().for_each(|value| self.add_json(value, is_sensitive));
             }
             serde_json::Value::Object(fields) => {
-                fields.iter().for_each(|(name, value)| self.json(value, named || tells(name)));
+                fields.iter().for_each(|(name, value)| self.add_json(value, is_sensitive || is_sensitive_name(name)));
             }
             _ => {}
         }
@@ -59,66 +59,66 @@ impl Found {
 
     /// Adds the value of a `name: value` or `name=value` pair, as found in YAML and configuration
     /// files.
-    pub(super) fn setting(&mut self, line: &str) {
+    pub(super) fn add_key_value(&mut self, line: &str) {
         if let Some((name, value)) = line.split_once([':', '=']) {
             let value = value.trim();
-            self.value(tells(name), value);
-            self.value(tells(name), value.trim_matches(QUOTES));
+            self.add_value(is_sensitive_name(name), value);
+            self.add_value(is_sensitive_name(name), value.trim_matches(QUOTES));
         }
     }
 
     /// Adds a value if it has a sensitive name or is long enough to be a secret.
-    fn value(&mut self, named: bool, value: &str) {
-        if named || value.len() >= PART_BYTES {
-            self.text(value);
+    fn add_value(&mut self, is_sensitive: bool, value: &str) {
+        if is_sensitive || value.len() >= MIN_UNNAMED_SECRET_BYTES {
+            self.add(value);
         }
     }
 
     /// Splits `text` into quoted strings, whitespace-separated words and delimited tokens, and adds
     /// each.
-    pub(super) fn parts(&mut self, text: &str) {
+    pub(super) fn add_tokens(&mut self, text: &str) {
         for quote in QUOTES {
-            text.split(*quote).skip(1).step_by(2).for_each(|run| self.value(false, run));
+            text.split(*quote).skip(1).step_by(2).for_each(|token| self.add_value(false, token));
         }
         for word in text.split(|c: char| c.is_whitespace() || QUOTES.contains(&c)) {
-            self.value(false, word);
-            for run in word.split(MARKS) {
-                self.value(false, run);
+            self.add_value(false, word);
+            for token in word.split(DELIMITERS) {
+                self.add_value(false, token);
                 // Also split on backslashes, which escape quotes in nested formats.
-                run.split('\\').for_each(|run| self.value(false, run));
+                token.split('\\').for_each(|token| self.add_value(false, token));
             }
         }
     }
 
     /// Adds XML text content and attribute values.
-    fn markup(&mut self, body: &str) {
-        let mut named = false;
+    fn add_xml(&mut self, body: &str) {
+        let mut is_sensitive = false;
         for tag in body.split('<').skip(1) {
             if let Some(data) = tag.strip_prefix("![CDATA[") {
-                self.value(named, data.split("]]>").next().unwrap_or(data).trim());
+                self.add_value(is_sensitive, data.split("]]>").next().unwrap_or(data).trim());
                 continue;
             }
             let (tag, text) = tag.split_once('>').unwrap_or((tag, ""));
             let name = tag.split(|c: char| c.is_whitespace() || c == '/').next().unwrap_or(tag);
-            named = tells(name);
-            self.value(named, text.trim());
-            self.value(named, &unescaped(text.trim()));
+            is_sensitive = is_sensitive_name(name);
+            self.add_value(is_sensitive, text.trim());
+            self.add_value(is_sensitive, &unescape_xml(text.trim()));
             // After splitting on quotes, the odd-numbered pieces are attribute values.
-            let mut before = "";
-            for (at, piece) in tag.split(['"', '\'']).enumerate() {
-                if at % 2 == 1 {
-                    self.value(tells(before), piece);
-                    self.value(tells(before), &unescaped(piece));
+            let mut attribute_name = "";
+            for (index, piece) in tag.split(['"', '\'']).enumerate() {
+                if index % 2 == 1 {
+                    self.add_value(is_sensitive_name(attribute_name), piece);
+                    self.add_value(is_sensitive_name(attribute_name), &unescape_xml(piece));
                 }
                 let name = piece.trim_end().trim_end_matches('=');
-                before = name.split_whitespace().last().unwrap_or("");
+                attribute_name = name.split_whitespace().last().unwrap_or("");
             }
         }
     }
 }
 
 /// Decodes the five predefined XML entities.
-fn unescaped(text: &str) -> String {
+fn unescape_xml(text: &str) -> String {
     text.replace("&lt;", "<")
         .replace("&gt;", ">")
         .replace("&quot;", "\"")
@@ -130,14 +130,14 @@ fn unescaped(text: &str) -> String {
 mod tests {
     use super::*;
 
-    fn gathered(body: &str) -> Vec<String> {
-        let mut found = Found(Vec::new());
-        found.body(body);
-        found.0.iter().map(|secret| String::from_utf8_lossy(secret).into_owned()).collect()
+    fn secrets_in(body: &str) -> Vec<String> {
+        let mut collector = SecretCollector(Vec::new());
+        collector.add_body(body);
+        collector.0.iter().map(|secret| String::from_utf8_lossy(secret).into_owned()).collect()
     }
 
     #[test]
-    fn a_value_of_any_language_is_found() {
+    fn secrets_are_found_in_any_body_format() {
         for (body, secret) in [
             (r#"{"pwd": "pw1", "otp": 123456}"#, "123456"),
             (r#"{"user": "u", "password": "pw"}"#, "pw"),
@@ -172,14 +172,14 @@ mod tests {
             ("<a b='h&lt;nter2'/>", "h<nter2"),
             ("payload=%7B%22p%22%3A%22hunter2%22%7D", "hunter2"),
         ] {
-            let found = gathered(body);
-            assert!(found.iter().any(|other| other == secret), "{body}: {secret} in {found:?}");
+            let found = secrets_in(body);
+            assert!(found.iter().any(|candidate| candidate == secret), "{body}: {secret} in {found:?}");
         }
     }
 
     #[test]
-    fn short_words_with_plain_names_stay_readable() {
-        for (body, open) in [
+    fn short_non_sensitive_values_are_not_secrets() {
+        for (body, non_secret) in [
             (r#"{"user": "carol", "active": true}"#, "carol"),
             (r#"{"user": "carol", "active": true}"#, "true"),
             ("user=carol&a=true", "carol"),
@@ -187,8 +187,8 @@ mod tests {
             ("<user>carol</user>", "user"),
             ("select name from users", "name"),
         ] {
-            let found = gathered(body);
-            assert!(!found.iter().any(|other| other == open), "{body}: {found:?}");
+            let found = secrets_in(body);
+            assert!(!found.iter().any(|candidate| candidate == non_secret), "{body}: {found:?}");
         }
     }
 }

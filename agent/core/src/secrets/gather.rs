@@ -12,7 +12,7 @@ use hyperverge_protocol::redaction::is_non_sensitive_header;
 use url::Url;
 
 /// Lowercase substrings that mark a field name as sensitive.
-const TELLING: [&str; 16] = [
+const SENSITIVE_KEYWORDS: [&str; 16] = [
     "auth",
     "code",
     "cookie",
@@ -31,32 +31,32 @@ const TELLING: [&str; 16] = [
     "token",
 ];
 /// Minimum length for a URL path segment to be treated as a key, as in webhook URLs.
-const PATH_KEY_BYTES: usize = 16;
+const MIN_PATH_KEY_BYTES: usize = 16;
 /// Received values up to this size are also split into tokens. Longer values may be entire
 /// documents.
-const COMPOSED_BYTES: usize = 256;
+const MAX_TOKENISED_BYTES: usize = 256;
 
 /// Characters that separate name-value pairs on one line.
-const PAIRS: &[char] = &[' ', ',', ';', '&', '?'];
+const PAIR_SEPARATORS: &[char] = &[' ', ',', ';', '&', '?'];
 
 /// Returns every value in `spec` that could be a secret, regardless of length.
-pub(super) fn gather(spec: &MonitorSpec) -> Vec<Vec<u8>> {
-    let mut found = Found(Vec::new());
-    found.url(&spec.target);
+pub(super) fn from_spec(spec: &MonitorSpec) -> Vec<Vec<u8>> {
+    let mut collector = SecretCollector(Vec::new());
+    collector.add_url(&spec.target);
     if let Some(proxy) = &spec.http.proxy {
-        found.url(proxy);
+        collector.add_url(proxy);
     }
-    spec.credentials().for_each(|auth| found.credentials(auth));
+    spec.credentials().for_each(|auth| collector.add_credentials(auth));
     for (name, value) in
         spec.http.headers.iter().chain(&spec.websocket.headers).chain(&spec.grpc.metadata)
     {
-        found.header(name, value);
+        collector.add_header(name, value);
     }
     if let Some(body) = &spec.http.body {
-        found.body(body);
+        collector.add_body(body);
     }
     if let Some(graphql) = &spec.http.graphql {
-        found.body(&serde_json::json!(graphql.variables).to_string());
+        collector.add_body(&serde_json::json!(graphql.variables).to_string());
     }
 
     for step in &spec.tcp.steps {
@@ -64,177 +64,177 @@ pub(super) fn gather(spec: &MonitorSpec) -> Vec<Vec<u8>> {
             Step::Send(text) => {
                 // Try JSON first, because a key and its value may be on different lines. Other text
                 // is only scanned line by line.
-                let _no_json = found.documents(text);
-                text.lines().for_each(|line| found.line(line));
+                let _parse_result = collector.add_json_documents(text);
+                text.lines().for_each(|line| collector.add_line(line));
             }
-            Step::SendHex(digits) => found.0.extend(hex::decode(digits).ok()),
+            Step::SendHex(digits) => collector.0.extend(hex::decode(digits).ok()),
             _ => {}
         }
     }
 
     for step in &spec.flow.steps {
-        found.step(&spec.target, step);
+        collector.add_flow_step(&spec.target, step);
     }
     for text in [&spec.websocket.send, &spec.udp.send].into_iter().flatten() {
-        found.body(text);
+        collector.add_body(text);
     }
-    found.0.extend(spec.udp.send_hex.iter().filter_map(|digits| hex::decode(digits).ok()));
+    collector.0.extend(spec.udp.send_hex.iter().filter_map(|digits| hex::decode(digits).ok()));
 
     if let Some(password) = &spec.login.password {
-        found.text(password);
+        collector.add(password);
         // Add the base64 encodings used by SMTP and IMAP authentication.
         let user = spec.login.username.as_deref().unwrap_or_default();
-        found.text(&STANDARD.encode(format!("\0{user}\0{password}")));
-        found.text(&STANDARD.encode(password));
+        collector.add(&STANDARD.encode(format!("\0{user}\0{password}")));
+        collector.add(&STANDARD.encode(password));
     }
     if let Some(server) = &spec.dns.server {
-        found.url(server);
+        collector.add_url(server);
     }
     if let Some(key) = &spec.tls.key {
-        key.lines().filter(|line| !line.starts_with("-----")).for_each(|line| found.text(line));
+        key.lines().filter(|line| !line.starts_with("-----")).for_each(|line| collector.add(line));
     }
-    found.0
+    collector.0
 }
 
 /// Returns the secrets received from a target, plus the tokens within short values such as
 /// `Bearer …`.
-pub(super) fn received(values: &[String]) -> Vec<Vec<u8>> {
-    let mut found = Found(Vec::new());
+pub(super) fn from_received(values: &[String]) -> Vec<Vec<u8>> {
+    let mut collector = SecretCollector(Vec::new());
     for value in values {
-        found.text(value);
-        if value.len() <= COMPOSED_BYTES {
-            found.parts(value);
+        collector.add(value);
+        if value.len() <= MAX_TOKENISED_BYTES {
+            collector.add_tokens(value);
         }
     }
-    found.0
+    collector.0
 }
 
 /// Accumulates potential secrets.
-pub(super) struct Found(pub(super) Vec<Vec<u8>>);
+pub(super) struct SecretCollector(pub(super) Vec<Vec<u8>>);
 
-impl Found {
-    pub(super) fn text(&mut self, text: &str) {
+impl SecretCollector {
+    pub(super) fn add(&mut self, text: &str) {
         self.0.push(text.as_bytes().to_vec());
     }
 
-    fn credentials(&mut self, auth: &Auth) {
+    fn add_credentials(&mut self, auth: &Auth) {
         match auth {
             Auth::Basic(login) | Auth::Digest(login) => {
-                self.basic(&login.username, &login.password)
+                self.add_basic_auth(&login.username, &login.password)
             }
-            Auth::Bearer(token) => self.text(token),
+            Auth::Bearer(token) => self.add(token),
             Auth::Oauth2(client) => {
-                self.url(&client.token_url);
-                self.text(&client.client_secret);
+                self.add_url(&client.token_url);
+                self.add(&client.client_secret);
             }
             Auth::AwsSigv4(keys) => {
-                self.text(&keys.secret_access_key);
-                keys.session_token.iter().for_each(|token| self.text(token));
+                self.add(&keys.secret_access_key);
+                keys.session_token.iter().for_each(|token| self.add(token));
             }
         }
     }
 
     /// Adds Basic auth credentials. The username is included because some services use it for the
     /// API key, with an empty password.
-    fn basic(&mut self, user: &str, password: &str) {
-        self.text(user);
-        self.text(password);
-        self.text(&STANDARD.encode(format!("{user}:{password}")));
+    fn add_basic_auth(&mut self, user: &str, password: &str) {
+        self.add(user);
+        self.add(password);
+        self.add(&STANDARD.encode(format!("{user}:{password}")));
     }
 
     /// Adds a URL's credentials, query values and any path segments that look like keys.
-    fn url(&mut self, text: &str) {
+    fn add_url(&mut self, text: &str) {
         let Ok(url) = Url::parse(text) else { return };
         if !url.username().is_empty() {
-            self.text(url.username());
-            self.text(&decoded(url.username()));
+            self.add(url.username());
+            self.add(&percent_decode(url.username()));
         }
         if let Some(password) = url.password() {
-            self.text(password);
-            self.basic(&decoded(url.username()), &decoded(password));
+            self.add(password);
+            self.add_basic_auth(&percent_decode(url.username()), &percent_decode(password));
         }
 
         for pair in url.query().unwrap_or_default().split('&') {
-            self.text(pair.split_once('=').map_or(pair, |(_, value)| value));
+            self.add(pair.split_once('=').map_or(pair, |(_, value)| value));
         }
         for (_, value) in url.query_pairs() {
-            self.text(&value);
+            self.add(&value);
         }
-        let parts = url.path().split('/').filter(|part| part.len() >= PATH_KEY_BYTES);
-        parts.for_each(|part| {
-            self.text(part);
-            self.text(&decoded(part));
+        let segments = url.path().split('/').filter(|part| part.len() >= MIN_PATH_KEY_BYTES);
+        segments.for_each(|segment| {
+            self.add(segment);
+            self.add(&percent_decode(segment));
         });
     }
 
     /// Adds a flow step's URL, headers and body. Placeholders are stripped, because only the
     /// literal text can be a secret.
-    fn step(&mut self, target: &str, step: &FlowStep) {
-        let split = |text: &str, mark: &str| expand_template(text, |_| mark.to_owned());
-        self.url(&split(&step.address(target), "&"));
+    fn add_flow_step(&mut self, target: &str, step: &FlowStep) {
+        let strip_placeholders = |text: &str, separator: &str| expand_template(text, |_| separator.to_owned());
+        self.add_url(&strip_placeholders(&step.address(target), "&"));
         for (name, value) in &step.headers {
-            self.header(name, split(value, " ").trim());
+            self.add_header(name, strip_placeholders(value, " ").trim());
         }
         if let Some(body) = &step.body {
-            self.body(&split(body, " "));
+            self.add_body(&strip_placeholders(body, " "));
         }
     }
 
-    fn header(&mut self, name: &str, value: &str) {
+    fn add_header(&mut self, name: &str, value: &str) {
         if is_non_sensitive_header(name) {
             return;
         }
-        self.text(value);
+        self.add(value);
         // A server may echo just part of a value such as `ApiKey id:secret` or `t=1,v1=signature`.
-        self.parts(value);
-        value.split(PAIRS).for_each(|pair| self.setting(pair));
+        self.add_tokens(value);
+        value.split(PAIR_SEPARATORS).for_each(|pair| self.add_key_value(pair));
 
         let name = name.to_ascii_lowercase();
         if name == "cookie" {
             for cookie in value.split(';') {
-                self.text(cookie.split_once('=').map_or(cookie, |(_, value)| value).trim());
+                self.add(cookie.split_once('=').map_or(cookie, |(_, value)| value).trim());
             }
         } else if let Some((scheme, rest)) = value.split_once(' ') {
             // Handle authentication schemes such as `Bearer …`, `Basic …` and `Token …`.
-            self.text(rest.trim());
+            self.add(rest.trim());
             let pair = STANDARD.decode(rest.trim()).ok().and_then(|b| String::from_utf8(b).ok());
             if let Some((user, password)) = pair.as_deref().and_then(|pair| pair.split_once(':'))
                 && scheme.eq_ignore_ascii_case("basic")
             {
-                self.basic(user, password);
+                self.add_basic_auth(user, password);
             }
         }
     }
 
     /// Adds a line from a TCP `send` step and its tokens, if it is a single word or contains a
     /// sensitive keyword.
-    fn line(&mut self, line: &str) {
+    fn add_line(&mut self, line: &str) {
         // The line may be a header in a hand-written HTTP request.
         if let Some((name, value)) = line.split_once(':')
             && !name.contains(char::is_whitespace)
-            && tells(name)
+            && is_sensitive_name(name)
         {
-            self.header(name, value.trim());
+            self.add_header(name, value.trim());
         }
 
         let words: Vec<&str> = line.split_whitespace().collect();
-        if words.len() == 1 || tells(line) {
-            words.iter().skip(1).for_each(|word| self.text(word));
-            self.text(line.trim());
-            self.parts(line);
-            line.split(PAIRS).for_each(|pair| self.setting(pair));
+        if words.len() == 1 || is_sensitive_name(line) {
+            words.iter().skip(1).for_each(|word| self.add(word));
+            self.add(line.trim());
+            self.add_tokens(line);
+            line.split(PAIR_SEPARATORS).for_each(|pair| self.add_key_value(pair));
         }
     }
 }
 
-fn decoded(text: &str) -> String {
+fn percent_decode(text: &str) -> String {
     percent_encoding::percent_decode_str(text).decode_utf8_lossy().into_owned()
 }
 
 /// Returns `true` if `name` suggests that its value is a secret.
-pub(super) fn tells(name: &str) -> bool {
+pub(super) fn is_sensitive_name(name: &str) -> bool {
     let name = name.to_ascii_lowercase();
-    TELLING.iter().any(|word| name.contains(word))
+    SENSITIVE_KEYWORDS.iter().any(|word| name.contains(word))
 }
 
 #[cfg(test)]
@@ -242,18 +242,18 @@ mod tests {
     use super::*;
     use serde_json::json;
 
-    fn gathered(spec: serde_json::Value) -> Vec<String> {
+    fn secrets_in(spec: serde_json::Value) -> Vec<String> {
         let mut base = json!({"name": "a", "target": "https://example.com"});
         for (key, value) in spec.as_object().expect("an object") {
             base[key] = value.clone();
         }
         let spec: MonitorSpec = serde_json::from_value(base).expect("a specification");
-        let found = gather(&spec);
+        let found = from_spec(&spec);
         found.iter().map(|secret| String::from_utf8_lossy(secret).into_owned()).collect()
     }
 
     #[test]
-    fn every_place_that_may_hold_a_secret() {
+    fn secrets_are_found_in_all_spec_fields() {
         for (spec, secret) in [
             (json!({"target": "https://example.com/a?key=s3cret%21"}), "s3cret!"),
             (json!({"target": "https://example.com/a?key=s3cret%21"}), "s3cret%21"),
@@ -304,14 +304,14 @@ mod tests {
             (json!({"http": {"headers": {"x-signature": "t=123,v1=hunter2"}}}), "hunter2"),
             (json!({"tls": {"key": "-----BEGIN KEY-----\nMIIabc\n-----END KEY-----"}}), "MIIabc"),
         ] {
-            let found = gathered(spec.clone());
-            assert!(found.iter().any(|other| other == secret), "{spec}: {secret} in {found:?}");
+            let found = secrets_in(spec.clone());
+            assert!(found.iter().any(|candidate| candidate == secret), "{spec}: {secret} in {found:?}");
         }
     }
 
     #[test]
-    fn what_is_no_secret_stays_readable() {
-        for (spec, open) in [
+    fn non_sensitive_values_are_not_collected() {
+        for (spec, non_secret) in [
             (json!({"http": {"headers": {"Accept": "text/html"}}}), "text/html"),
             (
                 json!({"tcp": {"steps": [{"send": "EHLO probe.example.com\r\n"}]}}),
@@ -319,8 +319,8 @@ mod tests {
             ),
             (json!({"target": "https://example.com/v1/checkout"}), "checkout"),
         ] {
-            let found = gathered(spec.clone());
-            assert!(!found.iter().any(|other| other == open), "{spec}: {found:?}");
+            let found = secrets_in(spec.clone());
+            assert!(!found.iter().any(|candidate| candidate == non_secret), "{spec}: {found:?}");
         }
     }
 }

@@ -1,12 +1,12 @@
 //! Selects and sanitises the response headers that are stored with a failed result.
 //!
 //! This module removes secrets issued by the server. The monitor's own secrets are removed
-//! afterwards by [`super::Secrets::redact`]. Values are therefore either masked entirely or
+//! afterwards by [`super::Secrets::redact_fields`]. Values are therefore either masked entirely or
 //! truncated with a marker, because editing the middle of a value could hide a secret from that
 //! later search.
 
 use super::MASK;
-use super::gather::tells;
+use super::gather::is_sensitive_name;
 use hyperverge_protocol::limits::MAX_DETAIL_TEXT_BYTES;
 use hyperverge_protocol::outcome::ResponseHeader;
 use hyperverge_protocol::redaction::fields::names;
@@ -14,30 +14,30 @@ use hyperverge_protocol::redaction::{ELLIPSIS, MIN_FRAGMENT_BYTES, MIN_TOKEN_BYT
 
 /// Header name suffixes that contain a sensitive keyword, but are kept because they explain
 /// failures.
-const OPEN_NAMES: [&str; 3] = ["-authenticate", "error-code", "status-code"];
+const SAFE_NAME_SUFFIXES: [&str; 3] = ["-authenticate", "error-code", "status-code"];
 /// Lowercase substrings that indicate credentials in a header value. `eyj` is the start of a JWT.
-const CREDENTIALS: [&str; 6] = ["eyj", "digest ", "negotiate ", "ntlm ", "bearer ", "basic "];
+const CREDENTIAL_MARKERS: [&str; 6] = ["eyj", "digest ", "negotiate ", "ntlm ", "bearer ", "basic "];
 
 /// Drops cookies and replaces potentially secret values with `***`. Header names must be lowercase.
-pub fn shown_headers(headers: &[(String, String)]) -> Vec<ResponseHeader> {
-    let tokens: Vec<&str> = headers.iter().filter_map(|(name, value)| token(name, value)).collect();
-    let mut shown = headers.iter().filter(|(name, _)| !is_cookie(name)).map(|(name, value)| {
-        let kept = beginning(value);
+pub fn sanitise_headers(headers: &[(String, String)]) -> Vec<ResponseHeader> {
+    let tokens: Vec<&str> = headers.iter().filter_map(|(name, value)| secret_prefix(name, value)).collect();
+    let mut sanitised = headers.iter().filter(|(name, _)| !is_cookie(name)).map(|(name, value)| {
+        let truncated = truncate_value(value);
         let is_secret = has_secret_name(name)
-            || has_credentials(name, &kept)
-            || tokens.iter().any(|token| searched(value, kept.len()).contains(token));
-        ResponseHeader { name: name.clone(), value: if is_secret { MASK.to_owned() } else { kept } }
+            || has_credentials(name, &truncated)
+            || tokens.iter().any(|token| search_window(value, truncated.len()).contains(token));
+        ResponseHeader { name: name.clone(), value: if is_secret { MASK.to_owned() } else { truncated } }
     });
-    ResponseHeader::bounded(&mut shown)
+    ResponseHeader::bounded(&mut sanitised)
 }
 
 /// Returns the cookies and tokens in response headers, which the body or an error message might
 /// repeat.
-pub fn secrets_of_headers(headers: &[(String, String)]) -> impl Iterator<Item = String> {
-    let named = headers.iter().filter(|(name, _)| names::is_secret(name));
-    named
-        .filter_map(|(name, value)| secret(name, value))
-        .filter(|it| is_credential(it))
+pub fn secrets_in_headers(headers: &[(String, String)]) -> impl Iterator<Item = String> {
+    let sensitive = headers.iter().filter(|(name, _)| names::is_secret(name));
+    sensitive
+        .filter_map(|(name, value)| extract_secret(name, value))
+        .filter(|value| is_credential(value))
         .map(str::to_owned)
 }
 
@@ -46,15 +46,15 @@ fn is_cookie(name: &str) -> bool {
 }
 
 fn has_secret_name(name: &str) -> bool {
-    tells(name) && !OPEN_NAMES.iter().any(|end| name.ends_with(end))
+    is_sensitive_name(name) && !SAFE_NAME_SUFFIXES.iter().any(|suffix| name.ends_with(suffix))
 }
 
 /// Returns a prefix of the header's secret, for detecting it in other headers.
-fn token<'a>(name: &str, value: &'a str) -> Option<&'a str> {
-    secret(name, value).map(|secret| &secret[..secret.floor_char_boundary(MIN_FRAGMENT_BYTES)])
+fn secret_prefix<'a>(name: &str, value: &'a str) -> Option<&'a str> {
+    extract_secret(name, value).map(|secret| &secret[..secret.floor_char_boundary(MIN_FRAGMENT_BYTES)])
 }
 
-fn secret<'a>(name: &str, value: &'a str) -> Option<&'a str> {
+fn extract_secret<'a>(name: &str, value: &'a str) -> Option<&'a str> {
     let secret = match is_cookie(name) {
         true => value.split(';').next()?.split_once('=')?.1.trim_matches([' ', '"']),
         false => has_secret_name(name).then_some(value)?,
@@ -64,16 +64,16 @@ fn secret<'a>(name: &str, value: &'a str) -> Option<&'a str> {
 
 /// Returns enough of `value` to match any secret prefix that starts within its first `kept_len`
 /// bytes.
-fn searched(value: &str, kept: usize) -> &str {
-    &value[..value.floor_char_boundary(kept + MIN_FRAGMENT_BYTES)]
+fn search_window(value: &str, kept_len: usize) -> &str {
+    &value[..value.floor_char_boundary(kept_len + MIN_FRAGMENT_BYTES)]
 }
 
 /// Truncates a value at a URL query or fragment, or at the length limit.
-fn beginning(value: &str) -> String {
-    let longest = value.floor_char_boundary(MAX_DETAIL_TEXT_BYTES - ELLIPSIS.len());
-    let end = value[..longest].find(['?', '#']).unwrap_or(longest);
-    let mark = if end < value.len() { ELLIPSIS } else { "" };
-    [&value[..end], mark].concat()
+fn truncate_value(value: &str) -> String {
+    let max_len = value.floor_char_boundary(MAX_DETAIL_TEXT_BYTES - ELLIPSIS.len());
+    let end = value[..max_len].find(['?', '#']).unwrap_or(max_len);
+    let suffix = if end < value.len() { ELLIPSIS } else { "" };
+    [&value[..end], suffix].concat()
 }
 
 fn has_credentials(name: &str, value: &str) -> bool {
@@ -83,24 +83,24 @@ fn has_credentials(name: &str, value: &str) -> bool {
     let is_challenge = name.ends_with("-authenticate") && value.contains('"');
     let mut words = value.split([' ', ',', ';', '&', '{']);
     let is_secret = |word: &str| {
-        let is_setting = word.split_once(['=', ':']).is_some_and(|(name, _)| tells(name));
-        is_setting || (word.contains("://") && word.contains('@'))
+        let is_sensitive_pair = word.split_once(['=', ':']).is_some_and(|(name, _)| is_sensitive_name(name));
+        is_sensitive_pair || (word.contains("://") && word.contains('@'))
     };
-    (!is_challenge && CREDENTIALS.iter().any(|part| value.contains(part))) || words.any(is_secret)
+    (!is_challenge && CREDENTIAL_MARKERS.iter().any(|part| value.contains(part))) || words.any(is_secret)
 }
 
 #[cfg(test)]
 mod tests {
     use super::*;
 
-    fn shown(headers: &[(&str, &str)]) -> Vec<String> {
+    fn sanitise(headers: &[(&str, &str)]) -> Vec<String> {
         let owned = |(name, value): &(&str, &str)| ((*name).to_owned(), (*value).to_owned());
-        let shown = shown_headers(&headers.iter().map(owned).collect::<Vec<_>>());
-        shown.into_iter().map(|one| format!("{}: {}", one.name, one.value)).collect()
+        let sanitised = sanitise_headers(&headers.iter().map(owned).collect::<Vec<_>>());
+        sanitised.into_iter().map(|header| format!("{}: {}", header.name, header.value)).collect()
     }
 
     #[test]
-    fn headers_that_explain_a_failure_stay() {
+    fn diagnostic_headers_are_kept() {
         for (name, value) in [
             ("retry-after", "120"),
             ("date", "Mon, 02 Mar 2026 10:00:00 GMT"),
@@ -110,12 +110,12 @@ mod tests {
             ("location", "https://auth.example.com/login"),
             ("www-authenticate", "Bearer realm=\"shop\", error=\"invalid_token\""),
         ] {
-            assert_eq!(shown(&[(name, value)]), [format!("{name}: {value}")]);
+            assert_eq!(sanitise(&[(name, value)]), [format!("{name}: {value}")]);
         }
     }
 
     #[test]
-    fn credentials_are_masked_by_their_name_or_their_form() {
+    fn credentials_are_masked_by_name_or_pattern() {
         for (name, value) in [
             ("authorization", "hunter2"),
             ("x-csrf-token", "hunter2"),
@@ -130,24 +130,24 @@ mod tests {
             ("x-upstream", "postgres://shop:hunter2@db/shop"),
             ("location", "/cart;jsessionid=hunter2"),
         ] {
-            assert_eq!(shown(&[(name, value)]), [format!("{name}: ***")]);
+            assert_eq!(sanitise(&[(name, value)]), [format!("{name}: ***")]);
         }
     }
 
     #[test]
-    fn cookies_are_left_out_and_masked_where_they_repeat() {
+    fn cookies_are_dropped_and_masked_in_other_headers() {
         let headers = [
             ("x-visitor", "id 4f9a1c77d2"),
             ("set-cookie", "sid=\"4f9a1c77d2\"; Path=/"),
             ("set-cookie", "lang=en"),
             ("content-language", "en"),
         ];
-        assert_eq!(shown(&headers), ["x-visitor: ***", "content-language: en"]);
+        assert_eq!(sanitise(&headers), ["x-visitor: ***", "content-language: en"]);
     }
 
     #[test]
-    fn url_ends_before_its_query_or_fragment() {
-        assert_eq!(shown(&[("location", "/back?c=hunter2")]), ["location: /back\u{2026}"]);
-        assert_eq!(shown(&[("location", "/back#t=hunter2")]), ["location: /back\u{2026}"]);
+    fn url_is_truncated_at_query_or_fragment() {
+        assert_eq!(sanitise(&[("location", "/back?c=hunter2")]), ["location: /back\u{2026}"]);
+        assert_eq!(sanitise(&[("location", "/back#t=hunter2")]), ["location: /back\u{2026}"]);
     }
 }

@@ -3,35 +3,35 @@
 use std::collections::BTreeSet;
 
 #[derive(Debug)]
-pub(super) struct LaneSend {
-    waiting: BTreeSet<u64>,
+pub(super) struct LaneSender {
+    unacked: BTreeSet<u64>,
     in_flight: BTreeSet<u64>,
     /// The lowest sequence number that may be sent next.
     cursor: u64,
-    rests_until_ms: i64,
+    paused_until_ms: i64,
 }
 
-impl LaneSend {
-    pub(super) fn new(waiting: impl IntoIterator<Item = u64>) -> Self {
+impl LaneSender {
+    pub(super) fn new(unacked: impl IntoIterator<Item = u64>) -> Self {
         Self {
-            waiting: waiting.into_iter().collect(),
+            unacked: unacked.into_iter().collect(),
             in_flight: BTreeSet::new(),
             cursor: 0,
-            rests_until_ms: i64::MIN,
+            paused_until_ms: i64::MIN,
         }
     }
 
     pub(super) fn add(&mut self, number: u64) {
-        self.waiting.insert(number);
+        self.unacked.insert(number);
     }
 
     /// Marks the next batch as in flight and returns its number, unless the window is full or the
     /// lane is paused.
     pub(super) fn send_next(&mut self, window: usize, boot_ms: i64) -> Option<u64> {
-        if self.in_flight.len() >= window || boot_ms < self.rests_until_ms {
+        if self.in_flight.len() >= window || boot_ms < self.paused_until_ms {
             return None;
         }
-        let number = *self.waiting.range(self.cursor..).next()?;
+        let number = *self.unacked.range(self.cursor..).next()?;
         self.cursor = number + 1;
         self.in_flight.insert(number);
         Some(number)
@@ -40,22 +40,22 @@ impl LaneSend {
     /// Removes a batch. Returns `true` if it was unacknowledged.
     pub(super) fn acknowledge(&mut self, number: u64) -> bool {
         self.in_flight.remove(&number);
-        self.waiting.remove(&number)
+        self.unacked.remove(&number)
     }
 
     /// Pauses the lane, and then resends starting from `number`.
-    pub(super) fn send_again_from(&mut self, number: u64, rests_until_ms: i64) {
+    pub(super) fn resend_from(&mut self, number: u64, paused_until_ms: i64) {
         if self.is_in_flight(number) || number < self.cursor {
             self.cursor = self.cursor.min(number);
             self.in_flight.retain(|sent| *sent < number);
         }
-        self.rests_until_ms = self.rests_until_ms.max(rests_until_ms);
+        self.paused_until_ms = self.paused_until_ms.max(paused_until_ms);
     }
 
     /// Pauses the lane, and then resends all batches that are in flight.
-    pub(super) fn send_again(&mut self, rests_until_ms: i64) {
+    pub(super) fn resend_in_flight(&mut self, paused_until_ms: i64) {
         if let Some(first) = self.in_flight.first().copied() {
-            self.send_again_from(first, rests_until_ms);
+            self.resend_from(first, paused_until_ms);
         }
     }
 
@@ -63,28 +63,28 @@ impl LaneSend {
         self.in_flight.contains(&number)
     }
 
-    pub(super) fn holds(&self, number: u64) -> bool {
-        self.waiting.contains(&number)
+    pub(super) fn contains(&self, number: u64) -> bool {
+        self.unacked.contains(&number)
     }
 
     /// Resets the lane, so that all unacknowledged batches are resent on the next connection.
     pub(super) fn rewind(&mut self) {
         self.in_flight.clear();
         self.cursor = 0;
-        self.rests_until_ms = i64::MIN;
+        self.paused_until_ms = i64::MIN;
     }
 
     /// Returns when the pause ends, if the lane is paused and has a batch to send.
-    pub(super) fn resting_until(&self, boot_ms: i64) -> Option<i64> {
-        let sendable = self.waiting.range(self.cursor..).next().is_some();
-        (sendable && boot_ms < self.rests_until_ms).then_some(self.rests_until_ms)
+    pub(super) fn paused_until(&self, boot_ms: i64) -> Option<i64> {
+        let sendable = self.unacked.range(self.cursor..).next().is_some();
+        (sendable && boot_ms < self.paused_until_ms).then_some(self.paused_until_ms)
     }
 
-    pub(super) fn waiting(&self) -> usize {
-        self.waiting.len()
+    pub(super) fn unacked_count(&self) -> usize {
+        self.unacked.len()
     }
 
-    pub(super) fn first_waiting(&self) -> Option<u64> {
-        self.waiting.first().copied()
+    pub(super) fn first_unacked(&self) -> Option<u64> {
+        self.unacked.first().copied()
     }
 }

@@ -21,11 +21,11 @@ mod tests;
 
 use crate::Lane;
 use crate::limits::{
-    BACKLOG_WINDOW, BUSY_PAUSE_MS, HEARTBEAT_MS, HEARTBEAT_RANGE_MS, HEARTBEATS_UNANSWERED,
-    LIVE_WINDOW, REFUSED_PAUSE_MS, WELCOME_WITHIN_MS, WRONG_NUMBER_PAUSE_MS,
+    BACKLOG_WINDOW, BUSY_BACKOFF_RANGE_MS, DEFAULT_HEARTBEAT_INTERVAL_MS, HEARTBEAT_RANGE_MS, MAX_UNANSWERED_HEARTBEATS,
+    LIVE_WINDOW, REJECTED_BACKOFF_MS, WELCOME_TIMEOUT_MS, SEQUENCE_MISMATCH_BACKOFF_MS,
 };
 use hyperverge_protocol::wire::{BatchAcknowledged, HeartbeatReply, Refusal, RefusalCode, Welcome};
-use lane::LaneSend;
+use lane::LaneSender;
 use std::collections::VecDeque;
 
 /// An action for the caller to perform.
@@ -45,7 +45,7 @@ pub enum Effect {
     },
     /// Record a clock sample: a request sent at `sent_boot_ms` has just been answered with the time
     /// `control_ms`.
-    Sample {
+    ClockSample {
         sent_boot_ms: i64,
         control_ms: i64,
     },
@@ -64,35 +64,35 @@ pub enum Effect {
         number: u64,
         stored: u32,
         duplicates: u32,
-        refused: u32,
+        rejected: u32,
     },
     /// A batch was permanently rejected, and its lane has been paused.
-    BatchRefused {
+    BatchRejected {
         lane: Lane,
         number: u64,
         code: RefusalCode,
         message: String,
     },
-    Disconnect(Disconnect),
+    Disconnect(DisconnectReason),
 }
 
 /// The reason for closing a connection.
 #[derive(Debug, Clone, PartialEq, Eq, thiserror::Error)]
-pub enum Disconnect {
+pub enum DisconnectReason {
     #[error("no answer to the Hello")]
-    NoWelcome,
+    WelcomeTimeout,
     #[error("heartbeats stay unanswered")]
-    NoHeartbeatReply,
+    HeartbeatTimeout,
     #[error("the control plane expects a batch that is not in the spool")]
-    Numbering,
+    SequenceMismatch,
     /// The control plane rejected this agent. Reconnecting will fail until an operator intervenes.
     #[error("refused: {message}")]
     Rejected { code: RefusalCode, message: String },
     #[error("the control plane ended the session: {message}")]
-    Ended { message: String },
+    ClosedByPeer { message: String },
 }
 
-impl Disconnect {
+impl DisconnectReason {
     /// Returns `true` if reconnecting requires operator action on the control plane.
     pub fn is_rejection(&self) -> bool {
         matches!(self, Self::Rejected { .. })
@@ -101,8 +101,8 @@ impl Disconnect {
 
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 enum Phase {
-    Down,
-    Greeting {
+    Disconnected,
+    Handshaking {
         since_ms: i64,
     },
     Reconciling,
@@ -115,13 +115,13 @@ enum Phase {
 #[derive(Debug)]
 pub struct Session {
     phase: Phase,
-    live: LaneSend,
-    backlog: LaneSend,
-    credit: usize,
-    heartbeat_every_ms: i64,
+    live: LaneSender,
+    backlog: LaneSender,
+    backlog_credit: usize,
+    heartbeat_interval_ms: i64,
     next_heartbeat_ms: i64,
     /// Send times of unanswered heartbeats, on the boot clock.
-    unanswered: VecDeque<i64>,
+    unanswered_heartbeats: VecDeque<i64>,
     effects: VecDeque<Effect>,
 }
 
@@ -133,18 +133,18 @@ impl Session {
         backlog: impl IntoIterator<Item = u64>,
     ) -> Self {
         Self {
-            phase: Phase::Down,
-            live: LaneSend::new(live),
-            backlog: LaneSend::new(backlog),
-            credit: 0,
-            heartbeat_every_ms: HEARTBEAT_MS,
+            phase: Phase::Disconnected,
+            live: LaneSender::new(live),
+            backlog: LaneSender::new(backlog),
+            backlog_credit: 0,
+            heartbeat_interval_ms: DEFAULT_HEARTBEAT_INTERVAL_MS,
             next_heartbeat_ms: i64::MAX,
-            unanswered: VecDeque::new(),
+            unanswered_heartbeats: VecDeque::new(),
             effects: VecDeque::new(),
         }
     }
 
-    fn lane_mut(&mut self, lane: Lane) -> &mut LaneSend {
+    fn lane_mut(&mut self, lane: Lane) -> &mut LaneSender {
         match lane {
             Lane::Live => &mut self.live,
             Lane::Backlog => &mut self.backlog,
@@ -154,14 +154,14 @@ impl Session {
     /// Starts the handshake on a new connection.
     pub fn handle_connected(&mut self, boot_ms: i64) {
         self.reset_connection();
-        self.phase = Phase::Greeting { since_ms: boot_ms };
+        self.phase = Phase::Handshaking { since_ms: boot_ms };
         self.effects.push_back(Effect::SendHello { boot_ms });
     }
 
     /// Handles a closed connection, queueing all unacknowledged batches to be resent.
     pub fn handle_disconnected(&mut self) {
         self.reset_connection();
-        self.phase = Phase::Down;
+        self.phase = Phase::Disconnected;
     }
 
     /// Queues a batch that has been written to disk.
@@ -171,23 +171,23 @@ impl Session {
 
     /// Handles the control plane's response to `Hello`.
     pub fn handle_welcome(&mut self, welcome: &Welcome) {
-        let Phase::Greeting { since_ms } = self.phase else { return };
+        let Phase::Handshaking { since_ms } = self.phase else { return };
         self.phase = Phase::Reconciling;
         if welcome.heartbeat_interval_ms > 0 {
-            let (least, most) = HEARTBEAT_RANGE_MS;
-            self.heartbeat_every_ms = i64::from(welcome.heartbeat_interval_ms).clamp(least, most);
+            let (min, max) = HEARTBEAT_RANGE_MS;
+            self.heartbeat_interval_ms = i64::from(welcome.heartbeat_interval_ms).clamp(min, max);
         }
 
         if welcome.boot_time_ms == since_ms {
-            self.effects.push_back(Effect::Sample {
+            self.effects.push_back(Effect::ClockSample {
                 sent_boot_ms: since_ms,
                 control_ms: welcome.control_time_ms,
             });
         }
 
         let expected = |lane: Lane| {
-            let found = welcome.lanes.iter().find(|l| Lane::from_wire(l.lane) == Some(lane));
-            found.map(|l| l.next_number)
+            let lane_state = welcome.lanes.iter().find(|state| Lane::from_wire(state.lane) == Some(lane));
+            lane_state.map(|state| state.next_number)
         };
         self.effects.push_back(Effect::Reconcile {
             live: expected(Lane::Live),
@@ -208,13 +208,13 @@ impl Session {
 
     /// Handles a heartbeat response. Responses that match no outstanding heartbeat are ignored.
     pub fn handle_heartbeat_reply(&mut self, reply: &HeartbeatReply) {
-        let Some(index) = self.unanswered.iter().position(|sent| *sent == reply.boot_time_ms)
+        let Some(index) = self.unanswered_heartbeats.iter().position(|sent| *sent == reply.boot_time_ms)
         else {
             return;
         };
-        self.unanswered.drain(..=index);
-        self.credit = (reply.backlog_credit as usize).min(BACKLOG_WINDOW);
-        self.effects.push_back(Effect::Sample {
+        self.unanswered_heartbeats.drain(..=index);
+        self.backlog_credit = (reply.backlog_credit as usize).min(BACKLOG_WINDOW);
+        self.effects.push_back(Effect::ClockSample {
             sent_boot_ms: reply.boot_time_ms,
             control_ms: reply.control_time_ms,
         });
@@ -229,63 +229,63 @@ impl Session {
                 number: ack.number,
                 stored: ack.stored,
                 duplicates: ack.duplicates,
-                refused: ack.refused,
+                rejected: ack.refused,
             });
         }
     }
 
     /// Handles an error from the control plane, by pausing a lane or closing the session.
-    pub fn handle_refusal(&mut self, refusal: &Refusal, boot_ms: i64) {
-        let code = refusal.code();
-        let message = refusal.message.clone();
-        if is_rejection(code) {
-            return self.close(Disconnect::Rejected { code, message });
+    pub fn handle_rejection(&mut self, rejection: &Refusal, boot_ms: i64) {
+        let code = rejection.code();
+        let message = rejection.message.clone();
+        if is_agent_rejection(code) {
+            return self.close(DisconnectReason::Rejected { code, message });
         }
-        if refusal.fatal {
-            return self.close(Disconnect::Ended { message });
+        if rejection.fatal {
+            return self.close(DisconnectReason::ClosedByPeer { message });
         }
 
-        let Some(lane) = Lane::from_wire(refusal.lane) else {
-            return self.handle_unnamed_refusal(refusal, boot_ms);
+        let Some(lane) = Lane::from_wire(rejection.lane) else {
+            return self.handle_unattributed_rejection(rejection, boot_ms);
         };
-        let number = refusal.number;
+        let number = rejection.number;
         match code {
-            RefusalCode::WrongNumber => self.handle_wrong_number(lane, refusal, boot_ms),
+            RefusalCode::WrongNumber => self.handle_sequence_mismatch(lane, rejection, boot_ms),
             RefusalCode::Busy | RefusalCode::Internal => {
-                let rest_ms = busy_pause_ms(refusal);
-                self.lane_mut(lane).send_again_from(number, boot_ms + rest_ms);
+                let backoff_ms = busy_backoff_ms(rejection);
+                self.lane_mut(lane).resend_from(number, boot_ms + backoff_ms);
             }
             _ => {
-                self.lane_mut(lane).send_again_from(number, boot_ms + REFUSED_PAUSE_MS);
-                self.effects.push_back(Effect::BatchRefused { lane, number, code, message });
+                self.lane_mut(lane).resend_from(number, boot_ms + REJECTED_BACKOFF_MS);
+                self.effects.push_back(Effect::BatchRejected { lane, number, code, message });
             }
         }
     }
 
     /// Handles a rejection that doesn't identify a batch. It could apply to any batch in flight, so
     /// all of them are resent after a backoff.
-    fn handle_unnamed_refusal(&mut self, refusal: &Refusal, boot_ms: i64) {
-        let rest_ms = match refusal.code() {
-            RefusalCode::Busy | RefusalCode::Internal => busy_pause_ms(refusal),
-            _ => REFUSED_PAUSE_MS,
+    fn handle_unattributed_rejection(&mut self, rejection: &Refusal, boot_ms: i64) {
+        let backoff_ms = match rejection.code() {
+            RefusalCode::Busy | RefusalCode::Internal => busy_backoff_ms(rejection),
+            _ => REJECTED_BACKOFF_MS,
         };
         for lane in Lane::ALL {
-            self.lane_mut(lane).send_again(boot_ms + rest_ms);
+            self.lane_mut(lane).resend_in_flight(boot_ms + backoff_ms);
         }
     }
 
-    fn handle_wrong_number(&mut self, lane: Lane, refusal: &Refusal, boot_ms: i64) {
-        let (number, expected) = (refusal.number, refusal.expected_number);
-        let sending = self.lane_mut(lane);
-        if !sending.is_in_flight(number) {
+    fn handle_sequence_mismatch(&mut self, lane: Lane, rejection: &Refusal, boot_ms: i64) {
+        let (number, expected) = (rejection.number, rejection.expected_number);
+        let sender = self.lane_mut(lane);
+        if !sender.is_in_flight(number) {
             return; // Stale response: the lane has already been rewound.
         }
-        if sending.holds(expected) {
-            sending.send_again_from(expected, boot_ms + WRONG_NUMBER_PAUSE_MS);
+        if sender.contains(expected) {
+            sender.resend_from(expected, boot_ms + SEQUENCE_MISMATCH_BACKOFF_MS);
         } else {
             // Reconnect, so that the spool fills the gap when it reconciles with the next
             // `Welcome`.
-            self.close(Disconnect::Numbering);
+            self.close(DisconnectReason::SequenceMismatch);
         }
     }
 
@@ -293,15 +293,15 @@ impl Session {
     /// unresponsive.
     pub fn handle_timeout(&mut self, boot_ms: i64) {
         match self.phase {
-            Phase::Greeting { since_ms } if boot_ms >= since_ms + WELCOME_WITHIN_MS => {
-                self.close(Disconnect::NoWelcome);
+            Phase::Handshaking { since_ms } if boot_ms >= since_ms + WELCOME_TIMEOUT_MS => {
+                self.close(DisconnectReason::WelcomeTimeout);
             }
             Phase::Established if boot_ms >= self.next_heartbeat_ms => {
-                if self.unanswered.len() >= HEARTBEATS_UNANSWERED {
-                    return self.close(Disconnect::NoHeartbeatReply);
+                if self.unanswered_heartbeats.len() >= MAX_UNANSWERED_HEARTBEATS {
+                    return self.close(DisconnectReason::HeartbeatTimeout);
                 }
-                self.unanswered.push_back(boot_ms);
-                self.next_heartbeat_ms = boot_ms + self.heartbeat_every_ms;
+                self.unanswered_heartbeats.push_back(boot_ms);
+                self.next_heartbeat_ms = boot_ms + self.heartbeat_interval_ms;
                 self.effects.push_back(Effect::SendHeartbeat { boot_ms });
             }
             _ => {}
@@ -310,39 +310,39 @@ impl Session {
 
     /// Handles a spooled batch that can no longer be read. Reconnects, so that reconciliation fills
     /// the gap.
-    pub fn handle_lost(&mut self, lane: Lane, number: u64) {
+    pub fn handle_batch_lost(&mut self, lane: Lane, number: u64) {
         self.lane_mut(lane).acknowledge(number);
-        self.close(Disconnect::Numbering);
+        self.close(DisconnectReason::SequenceMismatch);
     }
 
     /// Returns the next effect for the caller to perform. Batches are only sent if `has_capacity`
     /// is set and their lane is not paused at `boot_ms`.
-    pub fn poll_effect(&mut self, boot_ms: i64, room: bool) -> Option<Effect> {
+    pub fn poll_effect(&mut self, boot_ms: i64, has_capacity: bool) -> Option<Effect> {
         if let Some(effect) = self.effects.pop_front() {
             return Some(effect);
         }
-        if self.phase != Phase::Established || !room {
+        if self.phase != Phase::Established || !has_capacity {
             return None;
         }
 
         if let Some(number) = self.live.send_next(LIVE_WINDOW, boot_ms) {
             return Some(Effect::SendBatch { lane: Lane::Live, number });
         }
-        let number = self.backlog.send_next(self.credit, boot_ms)?;
+        let number = self.backlog.send_next(self.backlog_credit, boot_ms)?;
         Some(Effect::SendBatch { lane: Lane::Backlog, number })
     }
 
     /// Returns when [`Self::handle_timeout`] and [`Self::poll_effect`] should next be called.
     pub fn next_wakeup(&self, boot_ms: i64) -> Option<i64> {
         match self.phase {
-            Phase::Greeting { since_ms } => Some(since_ms + WELCOME_WITHIN_MS),
+            Phase::Handshaking { since_ms } => Some(since_ms + WELCOME_TIMEOUT_MS),
             Phase::Established => {
-                let resting = [&self.live, &self.backlog]
+                let resume_times = [&self.live, &self.backlog]
                     .into_iter()
-                    .filter_map(|l| l.resting_until(boot_ms));
-                Some(resting.fold(self.next_heartbeat_ms, i64::min))
+                    .filter_map(|sender| sender.paused_until(boot_ms));
+                Some(resume_times.fold(self.next_heartbeat_ms, i64::min))
             }
-            Phase::Down | Phase::Reconciling | Phase::Closing => None,
+            Phase::Disconnected | Phase::Reconciling | Phase::Closing => None,
         }
     }
 
@@ -352,45 +352,45 @@ impl Session {
     }
 
     /// Returns the number of unacknowledged batches in `lane`.
-    pub fn waiting(&self, lane: Lane) -> usize {
+    pub fn unacked_count(&self, lane: Lane) -> usize {
         match lane {
-            Lane::Live => self.live.waiting(),
-            Lane::Backlog => self.backlog.waiting(),
+            Lane::Live => self.live.unacked_count(),
+            Lane::Backlog => self.backlog.unacked_count(),
         }
     }
 
     /// Returns the lowest unacknowledged sequence number in `lane`.
-    pub fn first_waiting(&self, lane: Lane) -> Option<u64> {
+    pub fn first_unacked(&self, lane: Lane) -> Option<u64> {
         match lane {
-            Lane::Live => self.live.first_waiting(),
-            Lane::Backlog => self.backlog.first_waiting(),
+            Lane::Live => self.live.first_unacked(),
+            Lane::Backlog => self.backlog.first_unacked(),
         }
     }
 
-    fn close(&mut self, why: Disconnect) {
-        if matches!(self.phase, Phase::Down | Phase::Closing) {
+    fn close(&mut self, reason: DisconnectReason) {
+        if matches!(self.phase, Phase::Disconnected | Phase::Closing) {
             return;
         }
         self.phase = Phase::Closing;
-        self.effects.push_back(Effect::Disconnect(why));
+        self.effects.push_back(Effect::Disconnect(reason));
     }
 
     fn reset_connection(&mut self) {
         self.live.rewind();
         self.backlog.rewind();
-        self.credit = 0;
-        self.unanswered.clear();
+        self.backlog_credit = 0;
+        self.unanswered_heartbeats.clear();
         self.next_heartbeat_ms = i64::MAX;
         self.effects.retain(|effect| matches!(effect, Effect::Acknowledged { .. }));
     }
 }
 
-fn busy_pause_ms(refusal: &Refusal) -> i64 {
-    i64::from(refusal.retry_after_ms).clamp(BUSY_PAUSE_MS.0, BUSY_PAUSE_MS.1)
+fn busy_backoff_ms(rejection: &Refusal) -> i64 {
+    i64::from(rejection.retry_after_ms).clamp(BUSY_BACKOFF_RANGE_MS.0, BUSY_BACKOFF_RANGE_MS.1)
 }
 
 /// Returns `true` if `code` rejects the agent itself, rather than a single message.
-fn is_rejection(code: RefusalCode) -> bool {
+fn is_agent_rejection(code: RefusalCode) -> bool {
     matches!(
         code,
         RefusalCode::NotEnrolled

@@ -14,8 +14,8 @@
 
 use super::Spool;
 use crate::Lane;
-use crate::limits::SPOOL_PLAIN_EIGHTHS;
-use crate::missed::{Missed, MissedReason};
+use crate::limits::SPOOL_ROUTINE_QUOTA_EIGHTHS;
+use crate::missed::{MissedRange, MissedReason};
 use hyperverge_protocol::wire::{Outcome, ResultRow};
 use uuid::Uuid;
 
@@ -23,9 +23,9 @@ use uuid::Uuid;
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub enum Admission {
     /// Keep all results.
-    Whole,
+    All,
     /// Keep failures, and replace routine successes with gap records.
-    Failures,
+    FailuresOnly,
     /// Keep no results. Their slots are tracked in memory as missed ranges.
     Nothing,
 }
@@ -33,22 +33,22 @@ pub enum Admission {
 impl Spool {
     /// Decides which results a batch of up to `bytes` may contain. `now_ms` is control plane time.
     pub fn admit(&self, bytes: u64, now_ms: i64) -> Admission {
-        let after = self.bytes.saturating_add(bytes);
-        if after > self.limits.bytes {
+        let new_size = self.bytes.saturating_add(bytes);
+        if new_size > self.limits.bytes {
             return Admission::Nothing;
         }
 
-        let plain = self.limits.bytes / 8 * SPOOL_PLAIN_EIGHTHS;
-        let oldest = self.oldest_ms();
-        let aged = oldest.is_some_and(|oldest| now_ms.saturating_sub(oldest) > self.limits.age_ms);
-        if after > plain || aged { Admission::Failures } else { Admission::Whole }
+        let routine_quota = self.limits.bytes / 8 * SPOOL_ROUTINE_QUOTA_EIGHTHS;
+        let oldest = self.oldest_unacked_ms();
+        let exceeds_max_age = oldest.is_some_and(|oldest| now_ms.saturating_sub(oldest) > self.limits.age_ms);
+        if new_size > routine_quota || exceeds_max_age { Admission::FailuresOnly } else { Admission::All }
     }
 
-    fn oldest_ms(&self) -> Option<i64> {
+    fn oldest_unacked_ms(&self) -> Option<i64> {
         Lane::ALL
             .into_iter()
-            .filter_map(|lane| self.lane(lane).waiting.values().find(|sealed| sealed.sealed_ms > 0))
-            .map(|sealed| sealed.sealed_ms)
+            .filter_map(|lane| self.lane(lane).unacked.values().find(|batch| batch.sealed_ms > 0))
+            .map(|batch| batch.sealed_ms)
             .min()
     }
 }
@@ -57,10 +57,10 @@ impl Spool {
 ///
 /// Successes are dropped first. Confirmation checks are kept as long as failures are, because the
 /// control plane is waiting for them. They have no slot, so dropping them leaves no gap.
-pub fn fold(rows: Vec<ResultRow>, admission: Admission, gaps: &mut Vec<Missed>) -> Vec<ResultRow> {
+pub fn apply_admission(rows: Vec<ResultRow>, admission: Admission, gaps: &mut Vec<MissedRange>) -> Vec<ResultRow> {
     let mut kept = Vec::new();
     for row in rows {
-        let plain = row.outcome == Outcome::Ok as i32;
+        let is_success = row.outcome == Outcome::Ok as i32;
         if !row.burst_id.is_empty() {
             if admission != Admission::Nothing {
                 kept.push(row);
@@ -69,14 +69,14 @@ pub fn fold(rows: Vec<ResultRow>, admission: Admission, gaps: &mut Vec<Missed>) 
         }
 
         let reason = match admission {
-            Admission::Whole => None,
-            Admission::Failures => plain.then_some(MissedReason::SpoolFull),
-            Admission::Nothing if plain => Some(MissedReason::SpoolFull),
+            Admission::All => None,
+            Admission::FailuresOnly => is_success.then_some(MissedReason::SpoolFull),
+            Admission::Nothing if is_success => Some(MissedReason::SpoolFull),
             Admission::Nothing => Some(MissedReason::Overload),
         };
         let monitor = Uuid::from_slice(&row.monitor_id).unwrap_or_default();
         match reason {
-            Some(reason) => gaps.push(Missed::one(monitor, row.revision, row.slot, reason)),
+            Some(reason) => gaps.push(MissedRange::single(monitor, row.revision, row.slot, reason)),
             None => kept.push(row),
         }
     }

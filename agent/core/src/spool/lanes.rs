@@ -1,21 +1,21 @@
 //! Assigns lanes and sequence numbers to batches.
 
-use super::{Sealed, Spool};
+use super::{SealedBatch, Spool};
 use crate::Lane;
-use crate::limits::{FILL_NUMBERS, LIVE_WAITING};
+use crate::limits::{MAX_FILLER_BATCHES, MAX_LIVE_BATCHES};
 
 /// The result of comparing a lane with the sequence number that the control plane expects.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
-pub enum Reconciled {
+pub enum ReconcileOutcome {
     /// The lane can continue from the expected number.
-    Agrees,
+    InSync,
     /// The control plane has batches from an earlier spool, so the lane skipped past them.
     SkippedAhead { from: u64, to: u64 },
     /// Batches `first..=last` were lost. They must be replaced with empty batches for the lane to
     /// make progress.
-    Fill { first: u64, last: u64 },
+    FillGap { first: u64, last: u64 },
     /// The gap is too large to fill, and needs operator intervention.
-    Stuck { expected: u64, held: u64 },
+    GapTooLarge { expected: u64, first_available: u64 },
 }
 
 impl Spool {
@@ -23,9 +23,9 @@ impl Spool {
     ///
     /// The last position in the live lane is reserved for a batch that carries `complete_through`,
     /// because that value must not be delayed behind the backlog.
-    pub fn choose_lane(&self, session_established: bool, says_how_far: bool) -> Lane {
-        let places = if says_how_far { LIVE_WAITING } else { LIVE_WAITING - 1 };
-        if session_established && self.live.waiting.len() < places {
+    pub fn choose_lane(&self, session_established: bool, has_complete_through: bool) -> Lane {
+        let capacity = if has_complete_through { MAX_LIVE_BATCHES } else { MAX_LIVE_BATCHES - 1 };
+        if session_established && self.live.unacked.len() < capacity {
             Lane::Live
         } else {
             Lane::Backlog
@@ -39,8 +39,8 @@ impl Spool {
     /// Otherwise the control plane would treat failures that are still in the backlog as successes.
     pub fn complete_through(&self, lane: Lane, through: i64) -> Option<i64> {
         match lane {
-            Lane::Live if !self.backlog.waiting.is_empty() => {
-                self.before_backlog_ms.map(|before| before.min(through))
+            Lane::Live if !self.backlog.unacked.is_empty() => {
+                self.backlog_start_ms.map(|backlog_start| backlog_start.min(through))
             }
             Lane::Live | Lane::Backlog => Some(through),
         }
@@ -48,45 +48,45 @@ impl Spool {
 
     /// Returns the sequence number for the next batch in `lane`.
     pub fn next_number(&self, lane: Lane) -> u64 {
-        self.lane(lane).next
+        self.lane(lane).next_number
     }
 
     /// Reconciles `lane` with the sequence number that the control plane expects next.
-    pub fn reconcile(&mut self, lane: Lane, expected: u64) -> Reconciled {
+    pub fn reconcile(&mut self, lane: Lane, expected: u64) -> ReconcileOutcome {
         let expected = expected.max(1);
         let index = self.lane_mut(lane);
-        if expected > index.next {
-            let from = std::mem::replace(&mut index.next, expected);
-            return Reconciled::SkippedAhead { from, to: expected };
+        if expected > index.next_number {
+            let from = std::mem::replace(&mut index.next_number, expected);
+            return ReconcileOutcome::SkippedAhead { from, to: expected };
         }
-        if expected == index.next || index.waiting.contains_key(&expected) {
-            return Reconciled::Agrees;
+        if expected == index.next_number || index.unacked.contains_key(&expected) {
+            return ReconcileOutcome::InSync;
         }
 
-        let held = index.waiting.range(expected..).next().map_or(index.next, |(number, _)| *number);
-        if held - expected > FILL_NUMBERS {
-            return Reconciled::Stuck { expected, held };
+        let first_available = index.unacked.range(expected..).next().map_or(index.next_number, |(number, _)| *number);
+        if first_available - expected > MAX_FILLER_BATCHES {
+            return ReconcileOutcome::GapTooLarge { expected, first_available };
         }
-        Reconciled::Fill { first: expected, last: held - 1 }
+        ReconcileOutcome::FillGap { first: expected, last: first_available - 1 }
     }
 
     /// Returns an unacknowledged batch by sequence number.
-    pub fn get(&self, lane: Lane, number: u64) -> Option<&Sealed> {
-        self.lane(lane).waiting.get(&number)
+    pub fn get(&self, lane: Lane, number: u64) -> Option<&SealedBatch> {
+        self.lane(lane).unacked.get(&number)
     }
 
     /// Returns the sequence numbers of unacknowledged batches, in ascending order.
-    pub fn waiting(&self, lane: Lane) -> impl Iterator<Item = u64> + '_ {
-        self.lane(lane).waiting.keys().copied()
+    pub fn unacked_numbers(&self, lane: Lane) -> impl Iterator<Item = u64> + '_ {
+        self.lane(lane).unacked.keys().copied()
     }
 
-    pub fn waiting_count(&self, lane: Lane) -> usize {
-        self.lane(lane).waiting.len()
+    pub fn unacked_count(&self, lane: Lane) -> usize {
+        self.lane(lane).unacked.len()
     }
 
     /// Returns the sequence number below which all batches are acknowledged.
     pub fn acknowledged_below(&self, lane: Lane) -> u64 {
         let index = self.lane(lane);
-        index.waiting.first_key_value().map_or(index.next, |(number, _)| *number)
+        index.unacked.first_key_value().map_or(index.next_number, |(number, _)| *number)
     }
 }

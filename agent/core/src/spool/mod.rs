@@ -10,11 +10,11 @@ mod lanes;
 #[cfg(test)]
 mod tests;
 
-pub use admission::{Admission, fold};
-pub use lanes::Reconciled;
+pub use admission::{Admission, apply_admission};
+pub use lanes::ReconcileOutcome;
 
 use crate::Lane;
-use crate::limits::JUMP_MS;
+use crate::limits::CLOCK_JUMP_THRESHOLD_MS;
 use std::collections::BTreeMap;
 
 /// Size and age limits for the spool.
@@ -26,7 +26,7 @@ pub struct SpoolLimits {
 
 /// The location and metadata of a batch on disk.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
-pub struct Sealed {
+pub struct SealedBatch {
     pub lane: Lane,
     pub number: u64,
     pub segment: u64,
@@ -44,14 +44,14 @@ pub struct Sealed {
 
 #[derive(Debug, Default)]
 struct LaneIndex {
-    next: u64,
-    waiting: BTreeMap<u64, Sealed>,
+    next_number: u64,
+    unacked: BTreeMap<u64, SealedBatch>,
 }
 
 #[derive(Debug, Default)]
 struct Segment {
     bytes: u64,
-    waiting: usize,
+    unacked_count: usize,
     max_due_ms: Option<i64>,
 }
 
@@ -68,13 +68,13 @@ pub struct Spool {
     sealed_through_ms: Option<i64>,
     /// All results up to this time were sealed before the oldest backlog batch. `None` if unknown,
     /// or if the backlog is empty.
-    before_backlog_ms: Option<i64>,
+    backlog_start_ms: Option<i64>,
 }
 
 impl Spool {
     /// Creates an empty index with the given next sequence numbers, which start at 1.
     pub fn new(limits: SpoolLimits, next_live: u64, next_backlog: u64) -> Self {
-        let lane = |next: u64| LaneIndex { next: next.max(1), ..LaneIndex::default() };
+        let lane = |next: u64| LaneIndex { next_number: next.max(1), ..LaneIndex::default() };
         Self {
             limits,
             live: lane(next_live),
@@ -83,7 +83,7 @@ impl Spool {
             bytes: 0,
             complete_through_ms: None,
             sealed_through_ms: None,
-            before_backlog_ms: None,
+            backlog_start_ms: None,
         }
     }
 
@@ -102,65 +102,65 @@ impl Spool {
     }
 
     /// Accounts for bytes in a segment file that are not part of any record.
-    pub fn handle_segment(&mut self, segment: u64, bytes: u64) {
+    pub fn add_segment_overhead(&mut self, segment: u64, bytes: u64) {
         self.segments.entry(segment).or_default().bytes += bytes;
         self.bytes += bytes;
     }
 
     /// Indexes a batch that was written to disk. Set `acknowledged` if it was acknowledged during a
     /// previous run.
-    pub fn handle_sealed(&mut self, sealed: Sealed, acknowledged: bool) {
-        let waits = !acknowledged && sealed.lane == Lane::Backlog;
-        if waits && self.backlog.waiting.is_empty() {
-            self.before_backlog_ms = self.sealed_through_ms;
+    pub fn handle_sealed(&mut self, batch: SealedBatch, acknowledged: bool) {
+        let joins_backlog = !acknowledged && batch.lane == Lane::Backlog;
+        if joins_backlog && self.backlog.unacked.is_empty() {
+            self.backlog_start_ms = self.sealed_through_ms;
         }
-        if sealed.complete_through_ms.is_some() {
-            self.sealed_through_ms = sealed.complete_through_ms;
+        if batch.complete_through_ms.is_some() {
+            self.sealed_through_ms = batch.complete_through_ms;
         }
 
-        let segment = self.segments.entry(sealed.segment).or_default();
-        segment.bytes += sealed.bytes;
-        segment.max_due_ms = segment.max_due_ms.max(Some(sealed.max_due_ms));
-        self.bytes += sealed.bytes;
+        let segment = self.segments.entry(batch.segment).or_default();
+        segment.bytes += batch.bytes;
+        segment.max_due_ms = segment.max_due_ms.max(Some(batch.max_due_ms));
+        self.bytes += batch.bytes;
 
-        let lane = self.lane_mut(sealed.lane);
-        lane.next = lane.next.max(sealed.number + 1);
-        if !acknowledged && lane.waiting.insert(sealed.number, sealed).is_none() {
-            self.segments.entry(sealed.segment).or_default().waiting += 1;
+        let lane = self.lane_mut(batch.lane);
+        lane.next_number = lane.next_number.max(batch.number + 1);
+        if !acknowledged && lane.unacked.insert(batch.number, batch).is_none() {
+            self.segments.entry(batch.segment).or_default().unacked_count += 1;
         }
     }
 
     /// Removes a batch that failed to sync and was truncated from the file. Only the latest batch
     /// in a lane can be rolled back.
-    pub fn handle_unwritten(&mut self, sealed: &Sealed) {
-        let lane = self.lane_mut(sealed.lane);
-        if lane.waiting.remove(&sealed.number).is_none() {
+    pub fn roll_back(&mut self, batch: &SealedBatch) {
+        let lane = self.lane_mut(batch.lane);
+        if lane.unacked.remove(&batch.number).is_none() {
             return;
         }
-        if lane.next == sealed.number + 1 {
-            lane.next = sealed.number;
+        if lane.next_number == batch.number + 1 {
+            lane.next_number = batch.number;
         }
 
         // The batch's `complete_through` no longer holds, because its slots will be reported as
         // missed later.
         self.sealed_through_ms = None;
-        self.bytes -= sealed.bytes;
-        if let Some(segment) = self.segments.get_mut(&sealed.segment) {
-            segment.waiting = segment.waiting.saturating_sub(1);
-            segment.bytes -= sealed.bytes;
+        self.bytes -= batch.bytes;
+        if let Some(segment) = self.segments.get_mut(&batch.segment) {
+            segment.unacked_count = segment.unacked_count.saturating_sub(1);
+            segment.bytes -= batch.bytes;
         }
     }
 
     /// Marks a batch as acknowledged and returns it, or returns `None` if it was not outstanding.
-    pub fn handle_acknowledged(&mut self, lane: Lane, number: u64) -> Option<Sealed> {
-        let sealed = self.lane_mut(lane).waiting.remove(&number)?;
-        if lane == Lane::Backlog && sealed.complete_through_ms.is_some() {
-            self.before_backlog_ms = sealed.complete_through_ms;
+    pub fn handle_acknowledged(&mut self, lane: Lane, number: u64) -> Option<SealedBatch> {
+        let batch = self.lane_mut(lane).unacked.remove(&number)?;
+        if lane == Lane::Backlog && batch.complete_through_ms.is_some() {
+            self.backlog_start_ms = batch.complete_through_ms;
         }
-        if let Some(segment) = self.segments.get_mut(&sealed.segment) {
-            segment.waiting = segment.waiting.saturating_sub(1);
+        if let Some(segment) = self.segments.get_mut(&batch.segment) {
+            segment.unacked_count = segment.unacked_count.saturating_sub(1);
         }
-        Some(sealed)
+        Some(batch)
     }
 
     /// Removes a segment that is no longer needed from the index, and returns its ID so that the
@@ -172,7 +172,7 @@ impl Spool {
             .segments
             .iter()
             .find(|(id, segment)| {
-                **id != current && segment.waiting == 0 && segment.max_due_ms <= Some(through)
+                **id != current && segment.unacked_count == 0 && segment.max_due_ms <= Some(through)
             })
             .map(|(id, segment)| (*id, segment.bytes))?;
 
@@ -198,8 +198,8 @@ impl Spool {
     /// been stepped back.
     pub fn handle_complete_through(&mut self, complete_through_ms: Option<i64>, sealed_ms: i64) {
         let Some(through) = complete_through_ms else { return };
-        let latest = sealed_ms.saturating_add(JUMP_MS);
-        let known = self.complete_through_ms.filter(|known| *known <= latest);
-        self.complete_through_ms = known.max(Some(through));
+        let latest = sealed_ms.saturating_add(CLOCK_JUMP_THRESHOLD_MS);
+        let previous = self.complete_through_ms.filter(|previous| *previous <= latest);
+        self.complete_through_ms = previous.max(Some(through));
     }
 }

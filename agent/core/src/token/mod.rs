@@ -9,36 +9,36 @@
 
 use serde::Deserialize;
 
-const EARLY_MS: i64 = 60_000;
+const REFRESH_AHEAD_MS: i64 = 60_000;
 /// A token is not used this close to its expiry, because it could expire during the request.
-const MARGIN_MS: i64 = 2_000;
+const EXPIRY_MARGIN_MS: i64 = 2_000;
 /// Assumed token lifetime if the server omits `expires_in`. A rejected token is replaced sooner.
-const UNSTATED_LIFE_MS: i64 = 600_000;
-const RETRY_MS: (i64, i64) = (2_000, 30_000);
+const DEFAULT_LIFETIME_MS: i64 = 600_000;
+const RETRY_BACKOFF_RANGE_MS: (i64, i64) = (2_000, 30_000);
 /// Minimum time to keep a token that replaced a rejected token, even if targets reject it too.
-const REFUSED_REST_MS: i64 = 60_000;
+const REJECTION_COOLDOWN_MS: i64 = 60_000;
 
 /// An OAuth access token response (RFC 6749, section 5.1).
 #[derive(Deserialize)]
-pub struct TokenAnswer {
+pub struct TokenResponse {
     pub access_token: String,
     /// Lifetime in seconds. Some servers send it as a string.
     #[serde(default)]
     expires_in: serde_json::Value,
 }
 
-impl std::fmt::Debug for TokenAnswer {
+impl std::fmt::Debug for TokenResponse {
     fn fmt(&self, f: &mut std::fmt::Formatter<'_>) -> std::fmt::Result {
         f.write_str("TokenAnswer")
     }
 }
 
-impl TokenAnswer {
+impl TokenResponse {
     /// Returns the token's lifetime in milliseconds.
-    pub fn life_ms(&self) -> i64 {
-        let text = || self.expires_in.as_str()?.trim().parse().ok();
-        let seconds = self.expires_in.as_f64().or_else(text).filter(|seconds| *seconds > 0.0);
-        seconds.map_or(UNSTATED_LIFE_MS, |seconds| (seconds * 1e3) as i64)
+    pub fn lifetime_ms(&self) -> i64 {
+        let parse_string = || self.expires_in.as_str()?.trim().parse().ok();
+        let seconds = self.expires_in.as_f64().or_else(parse_string).filter(|seconds| *seconds > 0.0);
+        seconds.map_or(DEFAULT_LIFETIME_MS, |seconds| (seconds * 1e3) as i64)
     }
 }
 
@@ -46,10 +46,10 @@ impl TokenAnswer {
 struct Token<T> {
     value: T,
     fetched_at: i64,
-    renew_at: i64,
-    ends_at: i64,
+    refresh_at: i64,
+    expires_at: i64,
     /// Rejections before this time don't trigger a refresh.
-    kept_until: i64,
+    cooldown_until: i64,
 }
 
 /// The refresh state of one OAuth client. `T` is the token type, and `E` is the fetch error type.
@@ -58,11 +58,11 @@ pub struct TokenState<T, E> {
     token: Option<Token<T>>,
     error: Option<E>,
     is_fetching: bool,
-    follows_refusal: bool,
+    is_replacing_rejected: bool,
     /// Minimum token age before repeated rejections trigger a refresh. Token servers often have
     /// quotas.
-    rest_ms: i64,
-    pause_ms: i64,
+    min_refresh_age_ms: i64,
+    backoff_ms: i64,
     retry_at: i64,
 }
 
@@ -73,9 +73,9 @@ impl<T, E> Default for TokenState<T, E> {
             token,
             error,
             is_fetching: false,
-            follows_refusal: false,
-            rest_ms: REFUSED_REST_MS,
-            pause_ms: 0,
+            is_replacing_rejected: false,
+            min_refresh_age_ms: REJECTION_COOLDOWN_MS,
+            backoff_ms: 0,
             retry_at: 0,
         }
     }
@@ -84,7 +84,7 @@ impl<T, E> Default for TokenState<T, E> {
 impl<T: PartialEq, E> TokenState<T, E> {
     /// Returns the current token, unless it has expired.
     pub fn token(&self, now: i64) -> Option<&T> {
-        self.token.as_ref().filter(|token| now < token.ends_at).map(|token| &token.value)
+        self.token.as_ref().filter(|token| now < token.expires_at).map(|token| &token.value)
     }
 
     /// Returns the error from the last fetch, if it failed.
@@ -98,11 +98,11 @@ impl<T: PartialEq, E> TokenState<T, E> {
 
     /// Returns `true` if the caller should fetch a token now, in which case it must then call
     /// [`Self::handle_fetched`].
-    pub fn begin_fetch(&mut self, now: i64) -> bool {
-        let is_due = self.token.as_ref().is_none_or(|token| token.renew_at <= now);
-        let begins = is_due && !self.is_fetching && self.retry_at <= now;
-        self.is_fetching |= begins;
-        begins
+    pub fn try_start_fetch(&mut self, now: i64) -> bool {
+        let is_due = self.token.as_ref().is_none_or(|token| token.refresh_at <= now);
+        let should_start = is_due && !self.is_fetching && self.retry_at <= now;
+        self.is_fetching |= should_start;
+        should_start
     }
 
     /// Records the result of a fetch: an error, or a token and its lifetime in milliseconds from
@@ -110,62 +110,62 @@ impl<T: PartialEq, E> TokenState<T, E> {
     pub fn handle_fetched(&mut self, fetched: Result<(T, i64), E>, now: i64) {
         self.is_fetching = false;
         match fetched {
-            Ok((value, life)) => {
-                let end = now.saturating_add(life);
+            Ok((value, lifetime_ms)) => {
+                let expiry = now.saturating_add(lifetime_ms);
                 let token = Token {
                     value,
                     fetched_at: now,
-                    renew_at: end - EARLY_MS.min(life / 3),
-                    ends_at: end - MARGIN_MS.min(life / 10),
-                    kept_until: if self.follows_refusal { now + REFUSED_REST_MS } else { now },
+                    refresh_at: expiry - REFRESH_AHEAD_MS.min(lifetime_ms / 3),
+                    expires_at: expiry - EXPIRY_MARGIN_MS.min(lifetime_ms / 10),
+                    cooldown_until: if self.is_replacing_rejected { now + REJECTION_COOLDOWN_MS } else { now },
                 };
-                *self = Self { token: Some(token), rest_ms: self.rest_ms, ..Self::default() };
+                *self = Self { token: Some(token), min_refresh_age_ms: self.min_refresh_age_ms, ..Self::default() };
             }
             Err(error) => {
-                self.pause_ms = (self.pause_ms * 2).clamp(RETRY_MS.0, RETRY_MS.1);
-                (self.error, self.retry_at) = (Some(error), now + self.pause_ms);
+                self.backoff_ms = (self.backoff_ms * 2).clamp(RETRY_BACKOFF_RANGE_MS.0, RETRY_BACKOFF_RANGE_MS.1);
+                (self.error, self.retry_at) = (Some(error), now + self.backoff_ms);
             }
         }
     }
 
     /// Records that a target rejected `sent_token`. Returns `true` if a different token will be
     /// available for a retry.
-    pub fn handle_refusal(&mut self, sent: &T, now: i64) -> bool {
-        let Some(token) = self.token.as_mut().filter(|token| token.value == *sent) else {
+    pub fn handle_rejection(&mut self, sent_token: &T, now: i64) -> bool {
+        let Some(token) = self.token.as_mut().filter(|token| token.value == *sent_token) else {
             return true;
         };
         // Keep using the token for other targets until its replacement arrives.
-        let is_replaced = token.kept_until <= now;
-        if is_replaced {
-            (token.renew_at, self.follows_refusal) = (now, true);
+        let should_refresh = token.cooldown_until <= now;
+        if should_refresh {
+            (token.refresh_at, self.is_replacing_rejected) = (now, true);
         }
-        is_replaced
+        should_refresh
     }
 
     /// Records a rejection by a target that has already rejected a fresh token.
     ///
     /// The token is still refreshed once it is old enough, because the target may have lost its
     /// keys in the meantime.
-    pub fn handle_lasting_refusal(&mut self, sent: &T, now: i64) {
+    pub fn handle_repeated_rejection(&mut self, sent_token: &T, now: i64) {
         let is_old =
-            |token: &Token<T>| token.value == *sent && now - token.fetched_at >= self.rest_ms;
+            |token: &Token<T>| token.value == *sent_token && now - token.fetched_at >= self.min_refresh_age_ms;
         if self.token.as_ref().is_some_and(is_old)
-            && !self.follows_refusal
-            && self.handle_refusal(sent, now)
+            && !self.is_replacing_rejected
+            && self.handle_rejection(sent_token, now)
         {
-            self.rest_ms = self.rest_ms.saturating_mul(2);
+            self.min_refresh_age_ms = self.min_refresh_age_ms.saturating_mul(2);
         }
     }
 
     /// Resets the rejection backoff once a target accepts tokens again.
     pub fn handle_recovery(&mut self) {
-        self.rest_ms = REFUSED_REST_MS;
+        self.min_refresh_age_ms = REJECTION_COOLDOWN_MS;
     }
 
     /// Records that a target accepted `sent_token`, which ends the token's cooldown.
-    pub fn handle_acceptance(&mut self, sent: &T) {
-        if let Some(token) = self.token.as_mut().filter(|token| token.value == *sent) {
-            token.kept_until = i64::MIN;
+    pub fn handle_acceptance(&mut self, sent_token: &T) {
+        if let Some(token) = self.token.as_mut().filter(|token| token.value == *sent_token) {
+            token.cooldown_until = i64::MIN;
         }
     }
 }

@@ -6,7 +6,7 @@ use crate::probe::http::{HttpProbe, Session, request_to};
 use crate::probe::{CheckId, Probe, ProbeContext};
 use ::http::HeaderValue;
 use futures_util::future::BoxFuture;
-use hyperverge_agent_core::token::TokenAnswer;
+use hyperverge_agent_core::token::TokenResponse;
 use hyperverge_protocol::duration::Span;
 use hyperverge_protocol::failure::{Context, FailureMessage};
 use hyperverge_protocol::monitor::{Auth, Basic, Method, MonitorSpec, Oauth2, StatusRange};
@@ -132,12 +132,12 @@ fn read(status: u16, body: &[u8]) -> Result<(HeaderValue, i64), String> {
         return Err(format!("it answers {status}{}", error_suffix()));
     }
     let answer =
-        serde_json::from_slice::<TokenAnswer>(body).ok().filter(|it| !it.access_token.is_empty());
+        serde_json::from_slice::<TokenResponse>(body).ok().filter(|it| !it.access_token.is_empty());
     let answer = answer.ok_or_else(|| {
         format!("its answer is not JSON with an `access_token`{}", error_suffix())
     })?;
     let value = super::secret(format!("Bearer {}", answer.access_token));
-    Ok((value.ok_or("its token does not fit into a header")?, answer.life_ms()))
+    Ok((value.ok_or("its token does not fit into a header")?, answer.lifetime_ms()))
 }
 
 fn error_word(body: &[u8]) -> Option<String> {

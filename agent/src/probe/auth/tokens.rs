@@ -78,8 +78,8 @@ impl TokenClient {
     ) -> Result<Option<HeaderValue>, Failure> {
         let is_first = !self.is_refused.swap(true, Relaxed);
         self.change(|state| match is_first {
-            true => _ = state.handle_refusal(sent, clock::boot_ms()),
-            false => state.handle_lasting_refusal(sent, clock::boot_ms()),
+            true => _ = state.handle_rejection(sent, clock::boot_ms()),
+            false => state.handle_repeated_rejection(sent, clock::boot_ms()),
         });
         if let Some(other) = self.kept(context).filter(|token| token != sent) {
             return Ok(Some(other));
@@ -120,7 +120,7 @@ impl TokenClient {
     fn kept(&self, context: &ProbeContext) -> Option<HeaderValue> {
         let now = clock::boot_ms();
         let (is_due, token) =
-            self.change(|state| (state.begin_fetch(now), state.token(now).cloned()));
+            self.change(|state| (state.try_start_fetch(now), state.token(now).cloned()));
         if is_due {
             let (client, context) = (Arc::clone(&self.client), context.clone());
             tokio::spawn(async move {

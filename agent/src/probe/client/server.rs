@@ -10,7 +10,7 @@ use crate::probe::http::Tunnel;
 use crate::probe::route::Route;
 use crate::probe::tcp::{Secure, secure};
 use crate::probe::{ProbeContext, starttls};
-use hyperverge_agent_core::judge::{Answer, Judge};
+use hyperverge_agent_core::judge::{ResponseData, Evaluator};
 use hyperverge_protocol::duration::Span;
 use hyperverge_protocol::monitor::{MonitorSpec, Security, StartTls};
 use hyperverge_protocol::outcome::{Observation, Reason};
@@ -25,7 +25,7 @@ pub(super) struct Server {
     /// Set if TLS is used.
     tls: Option<Secure>,
     starttls: Option<StartTls>,
-    judge: Judge,
+    judge: Evaluator,
     pub(super) timeout: Span,
 }
 
@@ -38,7 +38,7 @@ impl Server {
         security: Security,
         starttls: Option<StartTls>,
     ) -> Result<Self, Failure> {
-        let judge = Judge::new(spec)
+        let judge = Evaluator::new(spec)
             .map_err(|rule| Failure::unsupported(Reason::UnsupportedSpec, rule.to_string()))?;
         let target = Target::new(place, Some(port), &context.0.egress)?;
         let tls = (security != Security::None).then(|| secure(context, spec, &target));
@@ -78,7 +78,7 @@ impl Server {
         // Don't keep a sample on failure, because responses may contain details of the user's
         // account.
         talked?;
-        Ok(self.judge.judge(seen, &Answer::default(), context.0.time.unix_ms())?)
+        Ok(self.judge.evaluate(seen, &ResponseData::default(), context.0.time.unix_ms())?)
     }
 
     async fn talk<D: Dialogue>(

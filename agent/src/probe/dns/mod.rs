@@ -31,7 +31,7 @@ use super::wire::Wire;
 use super::{CheckId, Ended, Probe, ProbeContext, limits};
 use crate::clock;
 use answer::Reply;
-use hyperverge_agent_core::judge::{Answer, Judge};
+use hyperverge_agent_core::judge::{ResponseData, Evaluator};
 use hyperverge_protocol::duration::Span;
 use hyperverge_protocol::monitor::{DnsTransport, Family, MonitorSpec};
 use hyperverge_protocol::outcome::{Observation, Outcome, Reason};
@@ -61,7 +61,7 @@ pub struct DnsProbe {
     tls: Option<TlsClient>,
     route: Route,
     family: Family,
-    judge: Judge,
+    judge: Evaluator,
     timeout: Span,
 }
 
@@ -87,7 +87,7 @@ impl Probe for DnsProbe {
             tls: tls_client(context, spec)?,
             route: Route::new(&spec.network),
             family: spec.network.family,
-            judge: Judge::new(spec).map_err(|problem| unusable(problem.to_string()))?,
+            judge: Evaluator::new(spec).map_err(|problem| unusable(problem.to_string()))?,
             timeout: spec.timeout(),
         })
     }
@@ -130,8 +130,8 @@ impl DnsProbe {
         let Reply { facts, unwritten, authority, sample, .. } = reply;
         seen.details_mut().dns = Some(facts);
         seen.sample = sample;
-        let answer = Answer { authority: &authority, unwritten, ..Answer::default() };
-        Ok(self.judge.judge(seen, &answer, context.0.time.unix_ms())?)
+        let answer = ResponseData { authority: &authority, opaque_record_count: unwritten, ..ResponseData::default() };
+        Ok(self.judge.evaluate(seen, &answer, context.0.time.unix_ms())?)
     }
 
     /// Sends the query using the configured server and transport.

@@ -9,7 +9,7 @@ pub(super) use registries::Registries;
 use super::deadline::{Deadline, timed};
 use super::failure::Failure;
 use super::{CheckId, Ended, Probe, ProbeContext};
-use hyperverge_agent_core::judge::{Answer, Judge};
+use hyperverge_agent_core::judge::{ResponseData, Evaluator};
 use hyperverge_protocol::egress::parse_endpoint;
 use hyperverge_protocol::monitor::{Expect, HttpOptions, Kind, MonitorSpec, Warn};
 use hyperverge_protocol::outcome::{Observation, Outcome, Reason};
@@ -25,7 +25,7 @@ pub struct DomainProbe {
     name: String,
     /// Template for the RDAP request. The URL is filled in for each check.
     call: MonitorSpec,
-    judge: Judge,
+    judge: Evaluator,
 }
 
 fn unsupported(message: String) -> Failure {
@@ -34,7 +34,7 @@ fn unsupported(message: String) -> Failure {
 
 impl Probe for DomainProbe {
     fn prepare(_: &ProbeContext, spec: &MonitorSpec) -> Result<Self, Failure> {
-        let judge = Judge::new(spec).map_err(|rule| unsupported(rule.to_string()))?;
+        let judge = Evaluator::new(spec).map_err(|rule| unsupported(rule.to_string()))?;
         let host = parse_endpoint(&spec.target).map_err(|rule| unsupported(rule.to_string()))?;
         let name = registered_name(host.url.domain().unwrap_or_default().trim_end_matches('.'));
 
@@ -141,7 +141,7 @@ impl DomainProbe {
             return Err(Failure::unsupported(Reason::Response, message));
         }
 
-        self.judge.judge(seen, &Answer::default(), now_ms)?;
+        self.judge.evaluate(seen, &ResponseData::default(), now_ms)?;
         match ends_within(options.warn_days) {
             Some((_, message)) => {
                 Err(Failure::degraded(Reason::Of(&domain::EXPIRING), message.as_str()))

@@ -8,7 +8,7 @@ use super::dial::add;
 use super::failure::Failure;
 use super::http::Session;
 use super::{CheckId, Ended, Probe, ProbeContext, limits};
-use hyperverge_agent_core::judge::{Answer, Judge};
+use hyperverge_agent_core::judge::{ResponseData, Evaluator};
 use hyperverge_protocol::duration::Span;
 use hyperverge_protocol::failure::Context;
 use hyperverge_protocol::monitor::MonitorSpec;
@@ -20,13 +20,13 @@ use step::Step;
 #[derive(Debug)]
 pub struct FlowProbe {
     steps: Vec<Step>,
-    judge: Judge,
+    judge: Evaluator,
     timeout: Span,
 }
 
 impl Probe for FlowProbe {
     fn prepare(context: &ProbeContext, spec: &MonitorSpec) -> Result<Self, Failure> {
-        let judge = Judge::new(spec)
+        let judge = Evaluator::new(spec)
             .map_err(|rule| Failure::unsupported(Reason::UnsupportedSpec, rule.to_string()))?;
         let steps = spec.flow.steps.iter().map(|step| Step::new(context, spec, step));
         Ok(Self { steps: steps.collect::<Result<_, _>>()?, judge, timeout: spec.timeout() })
@@ -103,10 +103,10 @@ impl FlowProbe {
         facts.add(&flow::PASSED, FactValue::Number(passed));
         facts.add(&flow::TIMES, FactValue::Text(times.join(", ")));
 
-        let answer = Answer { values: Some(&session.values), ..Answer::default() };
-        let found = self.judge.examine(seen, &answer, context.0.time.unix_ms());
+        let answer = ResponseData { values: Some(&session.values), ..ResponseData::default() };
+        let found = self.judge.evaluate_and_extract(seen, &answer, context.0.time.unix_ms());
         seen.details_mut().measurements = found.measurements;
-        let judged = ended.and(found.judged.map_err(Failure::from));
+        let judged = ended.and(found.result.map_err(Failure::from));
         match warning {
             Some((warning, sample)) if judged.is_ok() => {
                 seen.sample = sample;

@@ -11,7 +11,7 @@ use crate::probe::{CheckId, ProbeContext};
 use ::http::StatusCode;
 use ::http::header::WWW_AUTHENTICATE;
 use ::http::response::Parts;
-use hyperverge_agent_core::secrets::{secrets_of_headers, shown_headers};
+use hyperverge_agent_core::secrets::{secrets_in_headers, sanitise_headers};
 use hyperverge_protocol::outcome::{HttpFacts, Observation, Outcome, Reason};
 
 /// gRPC's `UNAUTHENTICATED` status code, which is sent with HTTP status 200.
@@ -103,7 +103,7 @@ impl HttpProbe {
                 }
                 let judged = self.finish(context, exchange, &head, session, deadline, seen).await;
                 if judged.is_err() {
-                    session.received.extend(secrets_of_headers(&listed(&head)));
+                    session.received.extend(secrets_in_headers(&listed(&head)));
                 }
                 return judged.map_err(|it| keep_headers(self.with_node(it, &head), &head, seen));
             };
@@ -126,7 +126,7 @@ impl HttpProbe {
 
     /// Returns `true` if the target unexpectedly rejected the credentials.
     fn is_refusal(&self, head: &Parts) -> bool {
-        let is_unexpected = self.judge.judge_status(head.status.as_u16()).is_err();
+        let is_unexpected = self.judge.check_status(head.status.as_u16()).is_err();
         (head.status == StatusCode::UNAUTHORIZED && is_unexpected)
             || head.headers.get("grpc-status").is_some_and(|code| code == GRPC_UNAUTHENTICATED)
     }
@@ -137,7 +137,7 @@ fn keep_headers(failure: Failure, head: &Parts, seen: &mut Observation) -> Failu
     if let Some(http) = seen.details_mut().http.as_mut()
         && failure.outcome == Outcome::Fail
     {
-        http.headers = shown_headers(&listed(head));
+        http.headers = sanitise_headers(&listed(head));
     }
     failure
 }

@@ -96,7 +96,7 @@ enum Outlet<'a> {
 impl<'a> Outlet<'a> {
     /// Returns a sink that accepts no data, for use with `mem::replace`.
     fn closed() -> Self {
-        Self::Reader { reader: BodyReader::sampling(), limit: 0 }
+        Self::Reader { reader: BodyReader::sample_only(), limit: 0 }
     }
 
     fn reader(&mut self) -> &mut BodyReader<'a> {
@@ -118,7 +118,7 @@ impl<'a> Outlet<'a> {
 impl Write for Outlet<'_> {
     fn write(&mut self, bytes: &[u8]) -> io::Result<usize> {
         let taken = match self {
-            Self::Reader { reader, limit } => reader.take(bytes, *limit),
+            Self::Reader { reader, limit } => reader.push(bytes, *limit),
             // Limit intermediate output too, because it might never decode to any body bytes.
             Self::Next { bytes: before, .. } if *before > limits::DECODED_BYTES => false,
             Self::Next { stage, bytes: before } => {
@@ -182,7 +182,7 @@ impl<'a> Stage<'a> {
     /// For zstd, only the written part of the window is counted, because untouched pages use no
     /// memory.
     fn memory(&mut self) -> usize {
-        let decoded = usize::try_from(self.outlet().reader().bytes()).unwrap_or(usize::MAX);
+        let decoded = usize::try_from(self.outlet().reader().bytes_read()).unwrap_or(usize::MAX);
         let decoder = match self {
             Self::Plain(_) | Self::Refused(_) => 0,
             Self::Gzip(_) | Self::Deflate(_) => INFLATE_WINDOW,
@@ -201,7 +201,7 @@ impl<'a> Intake<'a> {
     /// `reader`.
     pub(super) fn new(headers: &HeaderMap, reader: BodyReader<'a>, limit: usize) -> Self {
         let content_type = headers.get(CONTENT_TYPE).and_then(|value| value.to_str().ok());
-        let reader = reader.declared(content_type);
+        let reader = reader.with_content_type(content_type);
         let mut stage = Stage::Plain(Outlet::Reader { reader, limit });
 
         let codings = Coding::all(headers);
@@ -223,7 +223,7 @@ impl<'a> Intake<'a> {
     /// Decodes `chunk`. Returns `Ok(false)` once the body exceeds the limit.
     pub(super) fn take(&mut self, chunk: &[u8]) -> Result<bool, Broken> {
         if let Stage::Plain(Outlet::Reader { reader, limit }) = &mut self.stage {
-            return Ok(reader.take(chunk, *limit));
+            return Ok(reader.push(chunk, *limit));
         }
         self.fed |= !chunk.is_empty();
         let written = self.stage.write(chunk);
@@ -241,7 +241,7 @@ impl<'a> Intake<'a> {
 
     /// Returns the memory used by the buffered body and the decoders, in bytes.
     pub(super) fn memory(&mut self) -> usize {
-        let kept = self.stage.outlet().reader().memory();
+        let kept = self.stage.outlet().reader().memory_usage();
         kept.saturating_add(self.stage.memory())
     }
 
@@ -253,8 +253,8 @@ impl<'a> Intake<'a> {
     /// Consumes the decoder and returns the reader that holds the decoded body.
     pub(super) fn into_reader(mut self) -> BodyReader<'a> {
         let reader = self.stage.outlet().reader();
-        let mut reader = mem::replace(reader, BodyReader::sampling());
-        reader.end();
+        let mut reader = mem::replace(reader, BodyReader::sample_only());
+        reader.finish();
         reader
     }
 
@@ -262,7 +262,7 @@ impl<'a> Intake<'a> {
     /// reached.
     fn unless_cut(&mut self, done: io::Result<()>) -> Result<bool, Broken> {
         match done {
-            _ if self.stage.outlet().reader().cut() => Ok(false),
+            _ if self.stage.outlet().reader().is_truncated() => Ok(false),
             Ok(()) => Ok(true),
             Err(_) => Err(Broken),
         }

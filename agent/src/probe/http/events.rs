@@ -9,7 +9,7 @@ use crate::probe::deadline::Deadline;
 use crate::probe::failure::Failure;
 use ::http::header::CONTENT_TYPE;
 use ::http::response::Parts;
-use hyperverge_agent_core::judge::{Answer, WantsBody};
+use hyperverge_agent_core::judge::{ResponseData, BodyCapture};
 use hyperverge_protocol::failure::Context;
 use hyperverge_protocol::outcome::{Observation, Reason};
 
@@ -27,7 +27,7 @@ impl HttpProbe {
         &self,
         exchange: &mut Exchange<'_>,
         (intake, share): (&mut Intake<'_>, &mut Share<'_>),
-        (context, known): (&ProbeContext, Answer<'_>),
+        (context, known): (&ProbeContext, ResponseData<'_>),
         deadline: &mut Deadline<'_>,
         seen: &mut Observation,
     ) -> Result<(), Failure> {
@@ -55,15 +55,15 @@ impl HttpProbe {
                 return Ok(());
             }
 
-            let answer = Answer { values: known.values, ..intake.reader().answer(known.headers) };
+            let answer = ResponseData { values: known.values, ..intake.reader().response_data(known.headers) };
             let bytes = answer.body.len();
-            let is_whole = self.judge.wants().body == WantsBody::Whole;
+            let is_whole = self.judge.capture_options().body == BodyCapture::Buffer;
             if !self.is_stream || (is_whole && spent > EAGER_BYTES && bytes < 2 * last_judged) {
                 continue;
             }
             spent += bytes;
             last_judged = bytes;
-            if self.judge.is_decided(seen, &answer, context.0.time.unix_ms()) {
+            if self.judge.can_stop_reading(seen, &answer, context.0.time.unix_ms()) {
                 return Ok(());
             }
         }
@@ -74,20 +74,20 @@ impl HttpProbe {
         &self,
         timeout: Failure,
         intake: &mut Intake<'_>,
-        (context, known): (&ProbeContext, Answer<'_>),
+        (context, known): (&ProbeContext, ResponseData<'_>),
         seen: &Observation,
     ) -> Result<(), Failure> {
         let (reader, now_ms) = (intake.reader(), context.0.time.unix_ms());
-        let answer = Answer { values: known.values, ..reader.answer(known.headers) };
-        if reader.bytes() == 0 {
+        let answer = ResponseData { values: known.values, ..reader.response_data(known.headers) };
+        if reader.bytes_read() == 0 {
             let message = format!("the stream has sent nothing within {}", self.timeout);
             return Err(timeout.map_message(|_| message.into()));
         }
-        if self.judge.is_decided(seen, &answer, now_ms) {
+        if self.judge.can_stop_reading(seen, &answer, now_ms) {
             return Ok(());
         }
 
-        let judged = self.judge.judge(seen, &answer, now_ms);
+        let judged = self.judge.evaluate(seen, &answer, now_ms);
         judged
             .map_err(|it| Failure::from(it).with_context(Context::Stream { timeout: self.timeout }))
     }

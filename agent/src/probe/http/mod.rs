@@ -39,7 +39,7 @@ use super::failure::Failure;
 use super::{CheckId, Ended, Probe, ProbeContext};
 use ::http::HeaderValue;
 use ::http::response::Parts;
-use hyperverge_agent_core::judge::Judge;
+use hyperverge_agent_core::judge::Evaluator;
 use hyperverge_protocol::duration::Span;
 use hyperverge_protocol::egress::UrlPrefix;
 use hyperverge_protocol::monitor::{HttpOptions, MonitorSpec};
@@ -57,7 +57,7 @@ pub struct HttpProbe {
     /// The request before placeholder substitution, or `None` if placeholders are disabled.
     text: Option<Box<RequestText>>,
     way: Way,
-    judge: Judge,
+    judge: Evaluator,
     timeout: Span,
     redirects: u8,
     redirects_within: Option<Box<UrlPrefix>>,
@@ -99,7 +99,7 @@ impl Probe for HttpProbe {
             own: Aim::new(context, Target::parse(context, &spec.target, "target")?, &sent),
             text: spec.http.placeholders.then(text),
             way: Way::new(context, spec)?,
-            judge: Judge::new(spec).map_err(|problem| {
+            judge: Evaluator::new(spec).map_err(|problem| {
                 Failure::unsupported(Reason::UnsupportedSpec, problem.to_string())
             })?,
             timeout: spec.timeout(),

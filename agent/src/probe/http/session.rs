@@ -6,7 +6,7 @@ use crate::clock;
 use crate::probe::{Ended, ProbeContext};
 use ::http::HeaderMap;
 use ::http::response::Parts;
-use hyperverge_agent_core::secrets::previewed;
+use hyperverge_agent_core::secrets::build_response_preview;
 use hyperverge_protocol::expression::Values;
 use hyperverge_protocol::placeholders::{UUID, time};
 use hyperverge_protocol::wire::Preview;
@@ -101,7 +101,7 @@ impl Session {
         let Some(preview) = &mut self.preview else { return };
         let step = step.unwrap_or_default();
         preview.answers.retain(|answer| answer.step != step);
-        preview.answers.push(previewed(step, head.status.as_u16(), &listed(head), body, is_cut));
+        preview.answers.push(build_response_preview(step, head.status.as_u16(), &listed(head), body, is_cut));
     }
 
     /// Adds the preview to `output`, along with the tokens, values and cookies received from the

@@ -26,7 +26,7 @@ use super::order::in_order;
 use super::route::Route;
 use super::{CheckId, Ended, Probe, ProbeContext};
 use crate::clock;
-use hyperverge_agent_core::judge::{Answer, Judge};
+use hyperverge_agent_core::judge::{ResponseData, Evaluator};
 use hyperverge_protocol::duration::Span;
 use hyperverge_protocol::egress::{EgressViolation, Destination, parse_endpoint};
 use hyperverge_protocol::monitor::{IcmpOptions, MonitorSpec};
@@ -46,7 +46,7 @@ pub struct IcmpProbe {
     destination: Destination,
     route: Route,
     options: IcmpOptions,
-    judge: Judge,
+    judge: Evaluator,
     timeout: Span,
 }
 
@@ -64,7 +64,7 @@ impl Probe for IcmpProbe {
             destination: context.0.egress.check_url_host(&endpoint.url).map_err(policy)?,
             route: Route::new(&spec.network),
             options: spec.icmp.clone(),
-            judge: Judge::new(spec).map_err(|problem| refuse(problem.to_string()))?,
+            judge: Evaluator::new(spec).map_err(|problem| refuse(problem.to_string()))?,
             timeout: spec.timeout(),
         })
     }
@@ -76,7 +76,7 @@ impl Probe for IcmpProbe {
         {
             Ok(()) => self
                 .judge
-                .judge(&seen, &Answer::default(), context.0.time.unix_ms())
+                .evaluate(&seen, &ResponseData::default(), context.0.time.unix_ms())
                 .map_err(Failure::from),
             Err(failure) => Err(failure),
         })

@@ -10,7 +10,7 @@ use crate::probe::route::Route;
 use crate::probe::starttls;
 use crate::probe::tls::TlsClient;
 use crate::probe::{Ended, ProbeContext};
-use hyperverge_agent_core::judge::{Answer, Judge};
+use hyperverge_agent_core::judge::{ResponseData, Evaluator};
 use hyperverge_protocol::duration::Span;
 use hyperverge_protocol::monitor::{MonitorSpec, StartTls, Step};
 use hyperverge_protocol::outcome::{Observation, Reason};
@@ -28,7 +28,7 @@ pub struct Session {
     /// `None` if the check doesn't use TLS.
     tls: Option<Secure>,
     steps: Steps,
-    judge: Judge,
+    judge: Evaluator,
     timeout: Span,
 }
 
@@ -72,7 +72,7 @@ impl Session {
             opening,
             tls,
             steps: Steps::new(steps).map_err(|problem| unsupported(problem.to_string()))?,
-            judge: Judge::new(spec).map_err(|problem| unsupported(problem.to_string()))?,
+            judge: Evaluator::new(spec).map_err(|problem| unsupported(problem.to_string()))?,
             timeout: spec.timeout(),
         })
     }
@@ -95,8 +95,8 @@ impl Session {
         talk.note(seen);
 
         let judged = talked.and_then(|()| {
-            let answer = Answer { body: talk.heard(), ..Answer::default() };
-            Ok(self.judge.judge(seen, &answer, context.0.time.unix_ms())?)
+            let answer = ResponseData { body: talk.heard(), ..ResponseData::default() };
+            Ok(self.judge.evaluate(seen, &answer, context.0.time.unix_ms())?)
         });
         if judged.is_err() {
             seen.sample = talk.sample();

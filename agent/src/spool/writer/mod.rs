@@ -130,7 +130,7 @@ impl Writer {
 
         self.metrics.spool.bytes.set(i64::try_from(self.spool.bytes()).unwrap_or(i64::MAX));
         for lane in Lane::ALL {
-            let waiting = self.spool.waiting_count(lane) as i64;
+            let waiting = self.spool.unacked_count(lane) as i64;
             self.metrics.spool.batches.with_label_values(&[lane.as_str()]).set(waiting);
         }
     }

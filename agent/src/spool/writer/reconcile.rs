@@ -3,8 +3,8 @@
 use super::Writer;
 use crate::spool::Reconciliation;
 use hyperverge_agent_core::Lane;
-use hyperverge_agent_core::batch::Draft;
-use hyperverge_agent_core::spool::Reconciled;
+use hyperverge_agent_core::batch::DraftBatch;
+use hyperverge_agent_core::spool::ReconcileOutcome;
 use hyperverge_logging::{error, info, warn};
 
 impl Writer {
@@ -14,16 +14,16 @@ impl Writer {
             let Some(expected) = expected else { continue };
             let found = self.spool.reconcile(lane, expected);
             match found {
-                Reconciled::Agrees => {}
-                Reconciled::SkippedAhead { from, to } => {
+                ReconcileOutcome::InSync => {}
+                ReconcileOutcome::SkippedAhead { from, to } => {
                     info!(
                         lane = lane.as_str(),
                         from, to, "batch numbers continue from the control plane's position"
                     );
                     outcome.begin.push((lane, to));
                 }
-                Reconciled::Fill { first, last } => self.fill(lane, first, last, &mut outcome),
-                Reconciled::Stuck { expected, held } => {
+                ReconcileOutcome::FillGap { first, last } => self.fill(lane, first, last, &mut outcome),
+                ReconcileOutcome::GapTooLarge { expected, first_available: held } => {
                     error!(
                         lane = lane.as_str(),
                         expected, held, "the control plane expects batches that are gone"
@@ -51,8 +51,8 @@ impl Writer {
         let before = self.current.as_ref().map(|current| (current.id, current.bytes));
         let mut sealed = Vec::new();
         for number in first..=last {
-            match self.append_as(lane, number, &mut Draft::default(), 0, None) {
-                Ok((place, envelope)) => sealed.push((place, envelope, Draft::default())),
+            match self.append_as(lane, number, &mut DraftBatch::default(), 0, None) {
+                Ok((place, envelope)) => sealed.push((place, envelope, DraftBatch::default())),
                 Err(error) => {
                     error!(%error, "cannot replace a lost batch with an empty one");
                     break;

@@ -15,9 +15,9 @@ use crate::spool::recover::{self};
 use crate::spool::{SealReport, SealRequest};
 use bytes::Bytes;
 use hyperverge_agent_core::Lane;
-use hyperverge_agent_core::batch::Draft;
-use hyperverge_agent_core::missed::{Missed, MissedRanges, MissedReason};
-use hyperverge_agent_core::spool::{Admission, Sealed, fold};
+use hyperverge_agent_core::batch::DraftBatch;
+use hyperverge_agent_core::missed::{MissedRange, MissedRanges, MissedReason};
+use hyperverge_agent_core::spool::{Admission, SealedBatch, apply_admission};
 use hyperverge_logging::{error, warn};
 use hyperverge_protocol::envelope::{self, Purpose};
 use hyperverge_protocol::wire::{MissedSlots, ResultBatch};
@@ -42,7 +42,7 @@ impl Writer {
                 continue;
             }
 
-            let bytes = (draft.bytes() + BATCH_HEAD_BYTES) as u64;
+            let bytes = (draft.max_encoded_len() + BATCH_HEAD_BYTES) as u64;
             let admission = self.admit(bytes, request.now_ms);
             if admission == Admission::Nothing {
                 given_up = true;
@@ -90,10 +90,10 @@ impl Writer {
     /// Numbers, signs and writes one batch. The caller must sync the segment.
     pub(super) fn append(
         &mut self,
-        draft: &mut Draft,
+        draft: &mut DraftBatch,
         set_version: u64,
         now_ms: Option<i64>,
-    ) -> io::Result<(Sealed, Bytes)> {
+    ) -> io::Result<(SealedBatch, Bytes)> {
         let established = self.session.load(Ordering::Relaxed);
         let lane = self.spool.choose_lane(established, draft.complete_through_ms.is_some());
         let number = self.spool.next_number(lane);
@@ -104,10 +104,10 @@ impl Writer {
         &mut self,
         lane: Lane,
         number: u64,
-        draft: &mut Draft,
+        draft: &mut DraftBatch,
         set_version: u64,
         now_ms: Option<i64>,
-    ) -> io::Result<(Sealed, Bytes)> {
+    ) -> io::Result<(SealedBatch, Bytes)> {
         let mut batch = ResultBatch {
             agent_id: Bytes::copy_from_slice(self.key.agent_id.as_bytes()),
             boot_id: Bytes::copy_from_slice(&self.boot_id),
@@ -148,7 +148,7 @@ impl Writer {
         Ok((place, envelope))
     }
 
-    pub(super) fn commit(&mut self, sealed: Vec<(Sealed, Bytes, Draft)>) {
+    pub(super) fn commit(&mut self, sealed: Vec<(SealedBatch, Bytes, DraftBatch)>) {
         for (place, envelope, _) in sealed {
             self.spool.handle_complete_through(place.complete_through_ms, place.sealed_ms);
             self.metrics.spool.batches_sealed_total.with_label_values(&[place.lane.as_str()]).inc();
@@ -160,11 +160,11 @@ impl Writer {
     }
 
     /// Drops a draft that can't be persisted, and reports its slots as missed.
-    fn give_up(&self, draft: Draft, report: &mut SealReport) {
+    fn give_up(&self, draft: DraftBatch, report: &mut SealReport) {
         let mut gaps = Vec::new();
         let lost = draft.rows.len();
         let undated = draft.undated;
-        fold(draft.rows, Admission::Nothing, &mut gaps);
+        apply_admission(draft.rows, Admission::Nothing, &mut gaps);
         for gap in &gaps {
             let is_success = gap.reason == MissedReason::SpoolFull;
             let kind = if is_success { FOLDED_SUCCESS } else { FOLDED_FAILURE };
@@ -184,12 +184,12 @@ const BATCH_HEAD_BYTES: usize = 512;
 
 /// Replaces a draft's routine successes with gap records if `admission` requires it. Also returns
 /// the number of rows replaced.
-fn thinned(mut draft: Draft, admission: Admission) -> (Draft, u64) {
-    if admission == Admission::Whole || draft.undated {
+fn thinned(mut draft: DraftBatch, admission: Admission) -> (DraftBatch, u64) {
+    if admission == Admission::All || draft.undated {
         return (draft, 0);
     }
     let mut gaps = Vec::new();
-    draft.rows = fold(draft.rows, admission, &mut gaps);
+    draft.rows = apply_admission(draft.rows, admission, &mut gaps);
     let folded = gaps.len() as u64;
     let mut ranges = MissedRanges::default();
     for gap in gaps {
@@ -199,7 +199,7 @@ fn thinned(mut draft: Draft, admission: Admission) -> (Draft, u64) {
     (draft, folded)
 }
 
-fn to_wire(missed: &Missed) -> MissedSlots {
+fn to_wire(missed: &MissedRange) -> MissedSlots {
     MissedSlots {
         monitor_id: Bytes::copy_from_slice(missed.monitor.as_bytes()),
         revision: missed.revision,

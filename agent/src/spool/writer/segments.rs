@@ -5,9 +5,9 @@ use crate::spool::record::{self, Record};
 use crate::spool::recover::segment_path;
 use bytes::Bytes;
 use hyperverge_agent_core::Lane;
-use hyperverge_agent_core::batch::Draft;
-use hyperverge_agent_core::limits::SEGMENT_BYTES;
-use hyperverge_agent_core::spool::Sealed;
+use hyperverge_agent_core::batch::DraftBatch;
+use hyperverge_agent_core::limits::MAX_SEGMENT_BYTES;
+use hyperverge_agent_core::spool::SealedBatch;
 use hyperverge_logging::{error, warn};
 use std::fs::{File, OpenOptions};
 use std::io::{self, Write};
@@ -18,7 +18,7 @@ impl Writer {
         let full = self
             .current
             .as_ref()
-            .is_none_or(|current| current.bytes + bytes.len() as u64 > SEGMENT_BYTES);
+            .is_none_or(|current| current.bytes + bytes.len() as u64 > MAX_SEGMENT_BYTES);
         if full {
             self.next_segment()?;
         }
@@ -53,7 +53,7 @@ impl Writer {
         crate::durable::sync_parent(&path)?;
 
         let bytes = record::FILE_HEAD.len() as u64;
-        self.spool.handle_segment(id, bytes);
+        self.spool.add_segment_overhead(id, bytes);
         self.current = Some(Current { id, file, bytes });
         self.delete_acknowledged();
         Ok(())
@@ -74,13 +74,13 @@ impl Writer {
     pub(super) fn take_back(
         &mut self,
         before: Option<(u64, u64)>,
-        sealed: &mut Vec<(Sealed, Bytes, Draft)>,
-    ) -> Vec<Draft> {
+        sealed: &mut Vec<(SealedBatch, Bytes, DraftBatch)>,
+    ) -> Vec<DraftBatch> {
         self.cut_back(before);
         let current = self.current.as_ref().map(|current| current.id);
         let synced = sealed.partition_point(|(place, ..)| Some(place.segment) != current);
         let unwritten = sealed.drain(synced..).rev().map(|(place, _, draft)| {
-            self.spool.handle_unwritten(&place);
+            self.spool.roll_back(&place);
             draft
         });
         unwritten.collect()

@@ -2,7 +2,7 @@
 
 use super::*;
 use crate::spool::recover;
-use hyperverge_agent_core::batch::Draft;
+use hyperverge_agent_core::batch::DraftBatch;
 use hyperverge_agent_core::spool::SpoolLimits;
 use hyperverge_protocol::wire::ResultRow;
 
@@ -24,7 +24,7 @@ fn failed_sync_across_two_segments_keeps_the_first_and_seals_on() {
     let mut writer = Writer::new(recover::recover(&dir, ROOMY).unwrap(), around);
     let draft = || {
         let row = ResultRow { message: "x".repeat(900_000), ..ResultRow::default() };
-        Draft { rows: vec![row], ..Draft::default() }
+        DraftBatch { rows: vec![row], ..DraftBatch::default() }
     };
     let request = || SealRequest { drafts: [draft()].into(), set_version: 1, now_ms: None };
     writer.seal(request());
@@ -39,6 +39,6 @@ fn failed_sync_across_two_segments_keeps_the_first_and_seals_on() {
 
     assert!(writer.seal(request()).missed.is_empty());
     let recovered = recover::recover(&dir, ROOMY).unwrap();
-    assert_eq!(recovered.spool.waiting(Lane::Backlog).collect::<Vec<_>>(), [1, 2, 3, 4, 5]);
+    assert_eq!(recovered.spool.unacked_numbers(Lane::Backlog).collect::<Vec<_>>(), [1, 2, 3, 4, 5]);
     assert_eq!(recovered.corrupt, 0);
 }

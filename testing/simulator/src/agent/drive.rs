@@ -7,9 +7,9 @@ use crate::world::cast::{Cast, MonitorIndex};
 use crate::world::truth::Answer;
 use bytes_of::row_of;
 use hyperverge_agent_core::Lane;
-use hyperverge_agent_core::limits::JUMP_MS;
-use hyperverge_agent_core::missed::Missed;
-use hyperverge_agent_core::schedule::{Assigned, Effect, Ticket};
+use hyperverge_agent_core::limits::CLOCK_JUMP_THRESHOLD_MS;
+use hyperverge_agent_core::missed::MissedRange;
+use hyperverge_agent_core::schedule::{AssignedMonitor, Effect, Ticket};
 use hyperverge_agent_core::session::Effect as Asked;
 use std::sync::Arc;
 
@@ -49,8 +49,8 @@ impl Agent {
             let row = row_of(cast, check, answer);
             let length = prost::Message::encoded_len(&row);
             process.batcher.handle_row(row, length, check.undated, at.boot_ms);
-            if process.schedule.is_news(ticket, answer.outcome) {
-                process.batcher.handle_news(at.boot_ms);
+            if process.schedule.is_urgent(ticket, answer.outcome) {
+                process.batcher.mark_urgent(at.boot_ms);
             }
             process.schedule.handle_finished(ticket, answer.outcome, at);
             process.look(place);
@@ -120,8 +120,8 @@ impl Process {
         let at = self.now(place.boot, place.now);
         self.schedule.handle_timeout(at);
         self.drain(place);
-        while self.schedule.is_held() {
-            self.schedule.handle_turn(1_000);
+        while self.schedule.is_throttled() {
+            self.schedule.record_tick_duration(1_000);
             self.schedule.handle_timeout(at);
             self.drain(place);
         }
@@ -137,7 +137,7 @@ impl Process {
 
     fn drain(&mut self, place: &mut Place<'_>) {
         let boot_ms = place.boot.clock(place.now);
-        let dated = self.clock.is_dated();
+        let dated = self.clock.is_synced();
         while let Some(effect) = self.schedule.poll_effect() {
             match effect {
                 Effect::Start(due) => {
@@ -146,7 +146,7 @@ impl Process {
                         monitor: due.check,
                         revision: due.revision,
                         slot: due.slot,
-                        burst: due.burst,
+                        burst: due.confirmation,
                         due_ms: due.due_ms,
                         started_us: started,
                         undated: !dated,
@@ -167,7 +167,7 @@ impl Process {
             return;
         }
 
-        let dated = self.clock.is_dated();
+        let dated = self.clock.is_synced();
         let through = self.schedule.complete_through(at.control_ms).filter(|_| dated);
         let order = SealOrder {
             boot_id: place.boot.id,
@@ -176,7 +176,7 @@ impl Process {
             established: self.session.is_established(),
         };
 
-        let mut put_back: Vec<Missed> = Vec::new();
+        let mut put_back: Vec<MissedRange> = Vec::new();
         let mut given_up = false;
         for mut draft in self.batcher.take(through, at.boot_ms) {
             // As in the real spool, don't claim that results are complete once a batch has been
@@ -197,7 +197,7 @@ impl Process {
     fn persist(&mut self, place: &mut Place<'_>) {
         let boot_ms = place.boot.clock(place.now);
         self.persisted_ms = boot_ms;
-        place.disk.offset = self.clock.saved(place.boot.id, boot_ms * 1_000);
+        place.disk.offset = self.clock.to_saved(place.boot.id, boot_ms * 1_000);
     }
 
     /// Performs the effects requested by the session.
@@ -215,10 +215,10 @@ impl Process {
                 Asked::SendBatch { lane, number } => {
                     match place.disk.batches.get(&(lane, number)) {
                         Some(batch) => place.actions.push(Action::Send(Up::Batch(batch.clone()))),
-                        None => self.session.handle_lost(lane, number),
+                        None => self.session.handle_batch_lost(lane, number),
                     }
                 }
-                Asked::Sample { sent_boot_ms, control_ms } => {
+                Asked::ClockSample { sent_boot_ms, control_ms } => {
                     self.sample(sent_boot_ms, control_ms, place)
                 }
                 Asked::Reconcile { live, backlog } => {
@@ -234,7 +234,7 @@ impl Process {
                     let batch = place.disk.acknowledged(lane, number);
                     place.actions.extend(batch.map(|batch| Action::Acknowledged { lane, batch }));
                 }
-                Asked::BatchRefused { .. } => {}
+                Asked::BatchRejected { .. } => {}
                 Asked::Disconnect(_) => {
                     place.actions.push(Action::Close);
                     self.lose_connection(place);
@@ -257,7 +257,7 @@ impl Process {
             Down::Welcome(welcome) => self.session.handle_welcome(welcome),
             Down::Reply(reply) => self.session.handle_heartbeat_reply(reply),
             Down::Acknowledged(acknowledged) => self.session.handle_acknowledged(acknowledged),
-            Down::Refused(refusal) => self.session.handle_refusal(refusal, boot_ms),
+            Down::Refused(refusal) => self.session.handle_rejection(refusal, boot_ms),
             Down::Set(set) => {
                 if set.version > self.set_version {
                     place.disk.set = Some(set.clone());
@@ -268,7 +268,7 @@ impl Process {
             // A rejected confirmation request can be ignored, because the scheduled checks still
             // confirm the failure.
             Down::Order(burst) => {
-                let _refused = self.schedule.handle_burst(*burst, self.now(place.boot, place.now));
+                let _refused = self.schedule.handle_confirmation(*burst, self.now(place.boot, place.now));
             }
             Down::Closed => self.lose_connection(place),
         }
@@ -288,7 +288,7 @@ impl Process {
                 }
                 self.persist(place);
             }
-            Some(before) if before.abs_diff(after) > JUMP_MS.unsigned_abs() * 1_000 => {
+            Some(before) if before.abs_diff(after) > CLOCK_JUMP_THRESHOLD_MS.unsigned_abs() * 1_000 => {
                 self.persist(place);
             }
             Some(_) => {}
@@ -297,9 +297,9 @@ impl Process {
 
     /// Replaces the scheduled assignments with those in `set`.
     fn apply(&mut self, set: &Arc<AgentSet>, place: &mut Place<'_>) {
-        let dated = self.clock.is_dated();
+        let dated = self.clock.is_synced();
         let at = self.now(place.boot, place.now);
-        let assigned: Vec<Assigned<MonitorIndex>> = set
+        let assigned: Vec<AssignedMonitor<MonitorIndex>> = set
             .places
             .iter()
             .map(|it| {
@@ -310,7 +310,7 @@ impl Process {
                 } else {
                     (phase, (at.boot_ms - phase).div_euclid(it.interval_ms) + 1)
                 };
-                Assigned {
+                AssignedMonitor {
                     monitor: monitor.id.as_uuid(),
                     revision: it.revision.unsigned_abs(),
                     anchor_ms,
@@ -324,7 +324,7 @@ impl Process {
             .collect();
 
         let issued = if dated { set.issued_at } else { i64::MIN };
-        self.schedule.replace(assigned, issued, at.boot_ms + LIFETIME_MS, at);
+        self.schedule.set_assignments(assigned, issued, at.boot_ms + LIFETIME_MS, at);
         self.drain(place);
     }
 }

@@ -12,7 +12,7 @@ use crate::scenario::FaultKind;
 use crate::world::cast::{AgentIndex, MonitorIndex};
 use hyperverge_agent_core::Lane;
 use hyperverge_agent_core::clock::SavedOffset;
-use hyperverge_agent_core::schedule::{Burst, BurstCheck, Ticket};
+use hyperverge_agent_core::schedule::{ConfirmationRound, ConfirmationCheck, Ticket};
 use hyperverge_protocol::wire::{BatchAcknowledged, HeartbeatReply, Refusal, ResultBatch, Welcome};
 use std::sync::Arc;
 
@@ -58,7 +58,7 @@ pub enum Down {
     Acknowledged(BatchAcknowledged),
     Refused(Refusal),
     Set(Arc<AgentSet>),
-    Order(Burst),
+    Order(ConfirmationRound),
     /// The connection was closed.
     Closed,
 }
@@ -92,7 +92,7 @@ pub struct Check {
     pub revision: u64,
     pub slot: i64,
     /// The confirmation round that this check belongs to, if any.
-    pub burst: Option<BurstCheck>,
+    pub burst: Option<ConfirmationCheck>,
     pub due_ms: i64,
     /// Start time in microseconds, using the agent's estimate of control plane time, or the boot
     /// clock if `undated` is set.

@@ -5,12 +5,12 @@ use crate::world::cast::MonitorIndex;
 use hyperverge_agent_core::Lane;
 use hyperverge_agent_core::batch::Batcher;
 use hyperverge_agent_core::clock::ControlClock;
-use hyperverge_agent_core::reconnects::Reconnects;
-use hyperverge_agent_core::schedule::{Caps, Now, Resume, Schedule};
+use hyperverge_agent_core::reconnects::ReconnectBackoff;
+use hyperverge_agent_core::schedule::{ConcurrencyLimits, Now, ResumeState, Schedule};
 use hyperverge_agent_core::session::Session;
 
 /// The production agent's default concurrency limits.
-const CAPS: Caps = Caps { in_flight: 2_000, per_target: 500 };
+const CAPS: ConcurrencyLimits = ConcurrencyLimits { in_flight: 2_000, per_target: 500 };
 
 /// A running agent process.
 #[derive(Debug)]
@@ -23,10 +23,10 @@ pub struct Process {
     pub(super) persisted_ms: i64,
     /// The previous process's progress, which the schedule resumes from once the clock is
     /// synchronised.
-    pub(super) resume: Resume,
+    pub(super) resume: ResumeState,
     /// Whether the assignment set on disk, if any, has been applied since startup.
     pub(super) started: bool,
-    pub reconnects: Reconnects,
+    pub reconnects: ReconnectBackoff,
     /// The ID of the current connection, if any.
     pub connection: Option<u64>,
     /// The scheduled wakeup time. Wakeups for any other time are stale and ignored.
@@ -37,8 +37,8 @@ impl Process {
     pub(super) fn new(disk: &Disk, boot: Boot, now: i64) -> Self {
         let clock = ControlClock::resume(saved_offset(disk), &boot.id);
         let resume = disk.resume();
-        let known = if clock.is_dated() { resume.clone() } else { Resume::default() };
-        let waiting = |lane| disk.spool.waiting(lane).collect::<Vec<_>>();
+        let known = if clock.is_synced() { resume.clone() } else { ResumeState::default() };
+        let waiting = |lane| disk.spool.unacked_numbers(lane).collect::<Vec<_>>();
         Self {
             schedule: Schedule::new(CAPS, known),
             batcher: Batcher::new(boot.clock(now)),
@@ -48,7 +48,7 @@ impl Process {
             persisted_ms: boot.clock(now),
             resume,
             started: false,
-            reconnects: Reconnects::default(),
+            reconnects: ReconnectBackoff::default(),
             connection: None,
             wake_at: None,
         }

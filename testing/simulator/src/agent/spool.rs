@@ -3,11 +3,11 @@
 
 use super::AgentSet;
 use hyperverge_agent_core::Lane;
-use hyperverge_agent_core::batch::Draft;
+use hyperverge_agent_core::batch::DraftBatch;
 use hyperverge_agent_core::clock::SavedOffset;
-use hyperverge_agent_core::missed::Missed;
-use hyperverge_agent_core::schedule::Resume;
-use hyperverge_agent_core::spool::{Admission, Reconciled, Sealed, Spool, SpoolLimits, fold};
+use hyperverge_agent_core::missed::MissedRange;
+use hyperverge_agent_core::schedule::ResumeState;
+use hyperverge_agent_core::spool::{Admission, ReconcileOutcome, SealedBatch, Spool, SpoolLimits, apply_admission};
 use hyperverge_protocol::wire::{MissedSlots, ResultBatch};
 use std::collections::BTreeMap;
 use std::sync::Arc;
@@ -43,13 +43,13 @@ impl Disk {
     }
 
     /// Returns the slots that earlier processes have already accounted for.
-    pub(super) fn resume(&self) -> Resume {
+    pub(super) fn resume(&self) -> ResumeState {
         let through = self.spool.complete_through_ms();
-        let mut resume = Resume { complete_through_ms: through, ..Resume::default() };
+        let mut resume = ResumeState { complete_through_ms: through, ..ResumeState::default() };
         for row in self.beyond.iter().flat_map(|batch| &batch.rows) {
             if Some(row.due_us / 1_000) > through && row.burst_id.is_empty() {
                 let monitor = Uuid::from_slice(&row.monitor_id).unwrap_or_default();
-                resume.sealed.insert((monitor, row.revision, row.slot));
+                resume.reported_slots.insert((monitor, row.revision, row.slot));
             }
         }
         resume
@@ -59,16 +59,16 @@ impl Disk {
     /// slots instead.
     pub(super) fn seal(
         &mut self,
-        draft: Draft,
+        draft: DraftBatch,
         order: &SealOrder,
-    ) -> (Option<(Lane, u64)>, Vec<Missed>) {
+    ) -> (Option<(Lane, u64)>, Vec<MissedRange>) {
         let bytes = draft.rows_bytes;
         let admission = self.spool.admit(bytes as u64, order.now_ms.unwrap_or(0));
         let mut missed = draft.missed;
         let mut gaps = Vec::new();
         let rows = match admission {
-            Admission::Whole => draft.rows,
-            Admission::Failures | Admission::Nothing => fold(draft.rows, admission, &mut gaps),
+            Admission::All => draft.rows,
+            Admission::FailuresOnly | Admission::Nothing => apply_admission(draft.rows, admission, &mut gaps),
         };
         missed.extend(gaps);
         if admission == Admission::Nothing {
@@ -108,7 +108,7 @@ impl Disk {
         order: &SealOrder,
     ) {
         let due = batch.rows.iter().map(|row| row.due_us / 1_000).max();
-        let sealed = Sealed {
+        let sealed = SealedBatch {
             lane,
             number,
             segment: 1 + self.sealed / SEGMENT_BATCHES,
@@ -146,7 +146,7 @@ impl Disk {
         let Some(expected) = expected else { return true };
         matches!(
             self.spool.reconcile(lane, expected),
-            Reconciled::Agrees | Reconciled::SkippedAhead { .. }
+            ReconcileOutcome::InSync | ReconcileOutcome::SkippedAhead { .. }
         )
     }
 }
@@ -161,7 +161,7 @@ pub(super) struct SealOrder {
     pub(super) established: bool,
 }
 
-fn to_wire(missed: &Missed) -> MissedSlots {
+fn to_wire(missed: &MissedRange) -> MissedSlots {
     MissedSlots {
         monitor_id: Vec::from(missed.monitor.into_bytes()).into(),
         revision: missed.revision,

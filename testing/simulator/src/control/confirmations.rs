@@ -5,7 +5,7 @@ use super::database::{ConfirmationRow, Database, OrderRow};
 use super::incidents::{id_of, number_of};
 use super::note::{Note, StoredResult};
 use crate::world::cast::{AgentIndex, Cast, MonitorIndex, RegionIndex};
-use hyperverge_agent_core::schedule::Burst;
+use hyperverge_agent_core::schedule::ConfirmationRound;
 use hyperverge_control_core::correlation::confirmation::{Last, RECHECK_ORIGIN, WINDOW_MS};
 use hyperverge_control_core::evaluation::{
     ConfirmationBudget, ConfirmationTarget, MonitorChanges, WatchedMonitor, confirm as decide,
@@ -175,7 +175,7 @@ pub(super) fn open_orders(
     cast: &Cast,
     agent: AgentIndex,
     now: Timestamp,
-) -> Vec<(u64, Burst)> {
+) -> Vec<(u64, ConfirmationRound)> {
     let region = cast.agents[agent].region;
     let recent = db.confirmations.iter().rev().take_while(|(_, it)| it.asked_at > now - OLDEST_MS);
     let open = recent.filter(|(_, confirmation)| holds(confirmation, now)).filter_map(
@@ -185,7 +185,7 @@ pub(super) fn open_orders(
             waits.then(|| (*id, order_of(cast, *id, confirmation)))
         },
     );
-    let mut open: Vec<(u64, Burst)> = open.collect();
+    let mut open: Vec<(u64, ConfirmationRound)> = open.collect();
     open.reverse();
     open
 }
@@ -197,13 +197,13 @@ fn holds(confirmation: &ConfirmationRow, now: Timestamp) -> bool {
     !confirmation.settled && confirmation.expires_at > now
 }
 
-fn order_of(cast: &Cast, id: u64, confirmation: &ConfirmationRow) -> Burst {
-    Burst {
+fn order_of(cast: &Cast, id: u64, confirmation: &ConfirmationRow) -> ConfirmationRound {
+    ConfirmationRound {
         id: Uuid::from_u128(u128::from(id)),
         monitor: cast.monitors[confirmation.monitor].id.as_uuid(),
         revision: confirmation.revision.unsigned_abs(),
-        failures: confirmation.failures,
-        asked_ms: confirmation.asked_at.as_millis(),
+        max_failures: confirmation.failures,
+        requested_at_ms: confirmation.asked_at.as_millis(),
         expires_ms: confirmation.expires_at.as_millis(),
     }
 }

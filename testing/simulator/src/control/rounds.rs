@@ -4,7 +4,7 @@ use super::ingest::Waiting;
 use super::transaction::Work;
 use super::{Control, confirmations, correlator, trust};
 use crate::world::cast::Cast;
-use hyperverge_agent_core::schedule::Burst;
+use hyperverge_agent_core::schedule::ConfirmationRound;
 use hyperverge_control_core::time::Timestamp;
 
 /// Maximum number of batches stored in one transaction.
@@ -133,7 +133,7 @@ impl Control {
 
     /// Returns the confirmation orders not yet sent to the replica's sessions, and marks them as
     /// sent.
-    pub fn new_orders(&mut self, cast: &Cast, replica: usize, now: i64) -> Vec<(u64, Burst)> {
+    pub fn new_orders(&mut self, cast: &Cast, replica: usize, now: i64) -> Vec<(u64, ConfirmationRound)> {
         let clock = self.clock(now);
         let mut new = Vec::new();
         for (agent, session) in &mut self.replicas[replica].sessions {

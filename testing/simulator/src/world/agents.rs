@@ -138,7 +138,7 @@ impl World {
     fn connect_after(&mut self, agent: AgentIndex, after: i64) {
         let epoch = self.agents[agent].epoch;
         let Some(process) = self.agents[agent].process.as_mut() else { return };
-        let number = process.reconnects.next_wait();
+        let number = process.reconnects.next_attempt();
         let wait = if after >= 0 {
             after
         } else {

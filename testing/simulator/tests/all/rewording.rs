@@ -4,7 +4,7 @@
 
 #![expect(clippy::unwrap_used, reason = "a test fails by panicking")]
 
-use hyperverge_agent_core::judge::{Answer, Judge};
+use hyperverge_agent_core::judge::{ResponseData, Evaluator};
 use hyperverge_agent_core::secrets::Secrets;
 use hyperverge_control_core::assignment::Slots;
 use hyperverge_control_core::correlation::{
@@ -45,12 +45,12 @@ fn spec() -> MonitorSpec {
 }
 
 fn failure_for_response(status: u16, body: &str) -> FailureMessage {
-    let judge = Judge::new(&spec()).unwrap();
+    let judge = Evaluator::new(&spec()).unwrap();
     let observation = Observation::new(Outcome::Ok, None, "");
-    let answer = Answer { body: body.as_bytes(), ..Answer::default() };
+    let answer = ResponseData { body: body.as_bytes(), ..ResponseData::default() };
     let failure = judge
-        .judge_status(status)
-        .and_then(|()| judge.judge(&observation, &answer, 0))
+        .check_status(status)
+        .and_then(|()| judge.evaluate(&observation, &answer, 0))
         .unwrap_err();
     FailureMessage { text: failure.message, metadata: failure.metadata }
 }
@@ -76,7 +76,7 @@ fn reword(message: &FailureMessage) -> FailureMessage {
 fn result_row(reason: Reason, message: FailureMessage, sample: &'static str) -> ResultRow {
     let mut observation = Observation::new(Outcome::Fail, Some(reason), "");
     observation.set_message(message);
-    Secrets::new(&spec()).hide(&mut observation, &[]);
+    Secrets::new(&spec()).redact(&mut observation, &[]);
 
     let due_us = slot_start(1).to_micros().as_micros();
     let mut row = ResultRow {

@@ -123,7 +123,7 @@ impl<'a> Exchange<'a> {
         share: &mut Share<'_>,
         deadline: &mut Deadline<'_>,
     ) -> Vec<u8> {
-        let mut intake = Intake::new(headers, BodyReader::sampling(), MAX_SAMPLE_BYTES);
+        let mut intake = Intake::new(headers, BodyReader::sample_only(), MAX_SAMPLE_BYTES);
         let read = self.read(&mut intake, share, deadline);
         // Use whatever has been received, even if the read fails or times out.
         drop(tokio::time::timeout(limits::SAMPLE_PATIENCE, read).await);
