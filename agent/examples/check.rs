@@ -4,7 +4,7 @@
 //! message on one line. The argument is the only private network that checks may reach.
 
 use anyhow::{Context, anyhow};
-use hyperverge_agent::probe::{CheckId, Prepared, ProbeContext, ProbeSettings};
+use hyperverge_agent::probe::{CheckId, PreparedMonitor, ProbeContext, ProbeSettings};
 use hyperverge_protocol::egress::EgressPolicy;
 use hyperverge_protocol::monitor::MonitorSpec;
 use std::collections::HashMap;
@@ -15,19 +15,19 @@ async fn main() -> anyhow::Result<()> {
     let network = std::env::args().nth(1).context("name a network, such as 127.0.0.0/8")?;
     let egress = EgressPolicy { allow: vec![network.parse()?] };
     let context = ProbeContext::new(ProbeSettings { egress, ..ProbeSettings::default() })?;
-    let mut prepared = HashMap::new();
+    let mut probes = HashMap::new();
     for (slot, line) in (0..).zip(std::io::stdin().lines()) {
         let line = line?;
-        let spec = MonitorSpec::from_json(line.as_bytes()).map_err(|it| anyhow!("{it:?}"))?;
-        let probe = prepared.entry(line).or_insert_with(|| Prepared::new(&context, &spec));
-        let seen = probe
+        let spec = MonitorSpec::from_json(line.as_bytes()).map_err(|error| anyhow!("{error:?}"))?;
+        let probe = probes.entry(line).or_insert_with(|| PreparedMonitor::new(&context, &spec));
+        let observation = probe
             .run(&context, &CheckId { monitor_name: &spec.name, region: "here", slot, trace: None })
             .await;
-        let reason = seen.reason.map(|reason| reason.as_str());
+        let reason = observation.reason.map(|reason| reason.as_str());
         writeln!(
             std::io::stdout(),
             "{}",
-            serde_json::to_string(&(seen.outcome, reason, seen.message))?
+            serde_json::to_string(&(observation.outcome, reason, observation.message))?
         )?;
     }
     Ok(())

@@ -17,7 +17,7 @@ pub struct KnownAddresses {
     pub url: Option<String>,
     /// The address or URL of the last successful session. Kept until a different address succeeds.
     #[serde(default, rename = "last_address", skip_serializing_if = "Option::is_none")]
-    pub last: Option<String>,
+    pub last_connected: Option<String>,
     /// The gateways from the enrolment token, saved when an announcement replaces `quic`. They
     /// remain as fallbacks, because a gateway may advertise only itself.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
@@ -25,14 +25,14 @@ pub struct KnownAddresses {
 }
 
 impl KnownAddresses {
-    pub fn of(token: &EnrollmentToken) -> Self {
+    pub fn from_token(token: &EnrollmentToken) -> Self {
         let (quic, url) = (token.addresses.clone(), token.url.clone());
-        Self { quic, url, last: None, token_addresses: Vec::new() }
+        Self { quic, url, last_connected: None, token_addresses: Vec::new() }
     }
 
     /// Applies addresses announced by the control plane, ignoring empty values. Returns `true` if
     /// anything changed.
-    pub fn learn(&mut self, quic: Vec<String>, url: Option<String>) -> bool {
+    pub fn update(&mut self, quic: Vec<String>, url: Option<String>) -> bool {
         let before = self.clone();
         if !quic.is_empty() && quic != self.quic {
             let replaced = std::mem::replace(&mut self.quic, quic);
@@ -47,7 +47,7 @@ impl KnownAddresses {
     }
 
     /// Replaces `routes` with the known addresses that `transport` allows.
-    pub fn fill(&self, routes: &mut Routes, agent_id: AgentId, transport: Transport) {
+    pub fn update_routes(&self, routes: &mut Routes, agent_id: AgentId, transport: Transport) {
         let is_allowed = |route: &Route| match transport {
             Transport::Auto => true,
             Transport::Quic => !route.is_websocket(),
@@ -55,7 +55,7 @@ impl KnownAddresses {
             Transport::Websocket => route.is_websocket() || self.url.is_none(),
         };
         let advertised = self.quic.iter().chain(&self.url).map(|address| Route::from_address(address));
-        let fallbacks = self.last.iter().chain(&self.token_addresses);
+        let fallbacks = self.last_connected.iter().chain(&self.token_addresses);
         let fallbacks = fallbacks.map(|address| Route::from_address(address)).filter(is_allowed).collect();
         routes.replace(agent_id.as_bytes(), advertised.filter(is_allowed).collect(), fallbacks);
     }
@@ -63,7 +63,7 @@ impl KnownAddresses {
     /// Builds a route list from the known addresses that `transport` allows.
     pub fn routes(&self, agent_id: AgentId, transport: Transport) -> Routes {
         let mut routes = Routes::default();
-        self.fill(&mut routes, agent_id, transport);
+        self.update_routes(&mut routes, agent_id, transport);
         routes
     }
 }
@@ -74,14 +74,14 @@ mod tests {
     use ed25519_dalek::SigningKey;
 
     #[test]
-    fn gateway_that_advertises_only_itself_keeps_the_others() {
+    fn token_addresses_remain_as_fallbacks_after_update() {
         let agent_id = AgentId::from_key(&SigningKey::from_bytes(&[1; 32]).verifying_key());
         let enrolled = r#"{ "addresses": ["a:1", "b:1", "c:1"] }"#;
         let mut known: KnownAddresses = serde_json::from_str(enrolled).unwrap();
         for (gateway, expected) in [("b:1", ["b:1", "a:1", "c:1"]), ("c:1", ["c:1", "a:1", "b:1"])]
         {
-            assert!(known.learn(vec![gateway.to_owned()], None));
-            assert!(!known.learn(vec![gateway.to_owned()], None));
+            assert!(known.update(vec![gateway.to_owned()], None));
+            assert!(!known.update(vec![gateway.to_owned()], None));
             known = serde_json::from_str(&serde_json::to_string(&known).unwrap()).unwrap();
             assert_eq!(known.routes(agent_id, Transport::Auto).all(), expected.map(Route::from_address));
         }

@@ -8,43 +8,43 @@ use std::path::Path;
 use toml::Spanned;
 
 #[derive(Deserialize)]
-struct File {
-    egress: Option<Section>,
+struct ConfigFile {
+    egress: Option<EgressSection>,
 }
 
 #[derive(Deserialize)]
-struct Section {
+struct EgressSection {
     allow: Option<Spanned<Vec<String>>>,
 }
 
 /// Adds networks to the configuration file at `path`. Each argument may be a comma-separated list.
 pub fn allow(path: &Path, arguments: &[String]) -> anyhow::Result<()> {
     let networks = arguments.iter().flat_map(|argument| argument.split(',')).map(str::trim);
-    let allow: Vec<String> = networks.filter(|it| !it.is_empty()).map(str::to_owned).collect();
+    let allow: Vec<String> = networks.filter(|network| !network.is_empty()).map(str::to_owned).collect();
     ensure!(!allow.is_empty(), "name an address or a network, such as 10.0.0.0/8");
     Egress { allow: allow.clone(), ..Egress::default() }.policy()?;
 
-    let place = path.display();
-    let cannot = || format!("cannot edit {place}, which usually needs root");
-    let text = std::fs::read_to_string(path).with_context(cannot)?;
-    let changed = allow.iter().try_fold(text, |text, network| with_network(text, network));
-    let changed = changed.with_context(|| format!("edit `[egress] allow` in {place} by hand"))?;
+    let display_path = path.display();
+    let error_context = || format!("cannot edit {display_path}, which usually needs root");
+    let text = std::fs::read_to_string(path).with_context(error_context)?;
+    let changed = allow.iter().try_fold(text, |text, network| add_network(text, network));
+    let changed = changed.with_context(|| format!("edit `[egress] allow` in {display_path} by hand"))?;
     // Write in place to preserve the file's owner and permissions.
-    std::fs::write(path, changed).with_context(cannot)
+    std::fs::write(path, changed).with_context(error_context)
 }
 
-fn allowed(text: &str) -> anyhow::Result<Option<Spanned<Vec<String>>>> {
+fn parse_allow_list(text: &str) -> anyhow::Result<Option<Spanned<Vec<String>>>> {
     // Use only the short error message, because the full error quotes the line, which may contain a
     // password.
-    let file: File = toml::from_str(text).map_err(|it| anyhow::anyhow!("{}", it.message()))?;
+    let file: ConfigFile = toml::from_str(text).map_err(|error| anyhow::anyhow!("{}", error.message()))?;
     Ok(file.egress.and_then(|section| section.allow))
 }
 
-fn with_network(mut text: String, network: &str) -> anyhow::Result<String> {
-    let has_it = |list: &Spanned<Vec<String>>| list.get_ref().iter().any(|it| it.trim() == network);
+fn add_network(mut text: String, network: &str) -> anyhow::Result<String> {
+    let contains_network = |list: &Spanned<Vec<String>>| list.get_ref().iter().any(|entry| entry.trim() == network);
     let (entry, line) = (format!("\"{network}\""), format!("allow = [\"{network}\"]"));
-    match allowed(&text)? {
-        Some(list) if has_it(&list) => {}
+    match parse_allow_list(&text)? {
+        Some(list) if contains_network(&list) => {}
         Some(list) if list.get_ref().is_empty() => text.insert_str(list.span().start + 1, &entry),
         Some(list) => text.insert_str(list.span().start + 1, &format!("{entry}, ")),
         None if text.contains("\n#allow = []") => text = text.replacen("#allow = []", &line, 1),
@@ -54,7 +54,7 @@ fn with_network(mut text: String, network: &str) -> anyhow::Result<String> {
         None => text.push_str(&format!("\n[egress]\n{line}\n")),
     }
 
-    ensure!(allowed(&text)?.as_ref().is_some_and(has_it), "the file has an unusual layout");
+    ensure!(parse_allow_list(&text)?.as_ref().is_some_and(contains_network), "the file has an unusual layout");
     Ok(text)
 }
 
@@ -62,7 +62,7 @@ fn with_network(mut text: String, network: &str) -> anyhow::Result<String> {
 mod tests {
     use super::*;
 
-    fn after(text: &str, arguments: &[&str]) -> (anyhow::Result<()>, String) {
+    fn run_allow(text: &str, arguments: &[&str]) -> (anyhow::Result<()>, String) {
         let file = tempfile::NamedTempFile::new().unwrap();
         std::fs::write(&file, text).unwrap();
         let arguments: Vec<String> = arguments.iter().map(ToString::to_string).collect();
@@ -70,26 +70,26 @@ mod tests {
     }
 
     #[test]
-    fn allow_changes_one_line() {
+    fn allow_preserves_rest_of_file() {
         let packaged = include_str!("../../packaging/config/agent.toml");
-        let both = r#"allow = ["fd00::/8", "10.0.0.0/8"]"#;
+        let allow_line = r#"allow = ["fd00::/8", "10.0.0.0/8"]"#;
         for (before, expected) in [
-            (packaged, packaged.replace("#allow = []", both)),
-            ("", format!("\n[egress]\n{both}\n")),
-            ("[egress]\ntrace = false\n", format!("[egress]\n{both}\ntrace = false\n")),
-            ("egress.allow = [] # none\n", format!("egress.{both} # none\n")),
+            (packaged, packaged.replace("#allow = []", allow_line)),
+            ("", format!("\n[egress]\n{allow_line}\n")),
+            ("[egress]\ntrace = false\n", format!("[egress]\n{allow_line}\ntrace = false\n")),
+            ("egress.allow = [] # none\n", format!("egress.{allow_line} # none\n")),
         ] {
-            let (result, text) = after(before, &["10.0.0.0/8, fd00::/8", "10.0.0.0/8"]);
+            let (result, text) = run_allow(before, &["10.0.0.0/8, fd00::/8", "10.0.0.0/8"]);
             result.unwrap();
             assert_eq!(text, expected);
         }
     }
 
     #[test]
-    fn refusal_leaves_the_file_unchanged() {
-        assert!(after("", &[""]).0.is_err());
+    fn invalid_input_leaves_file_unchanged() {
+        assert!(run_allow("", &[""]).0.is_err());
         for (before, network) in [("", "db.internal"), ("", "\"]"), ("not TOML", "10.0.0.1")] {
-            let (result, text) = after(before, &["10.0.0.2", network]);
+            let (result, text) = run_allow(before, &["10.0.0.2", network]);
             assert!(result.is_err(), "{network}");
             assert_eq!(text, before);
         }

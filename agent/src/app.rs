@@ -8,7 +8,7 @@ use crate::assignments::store;
 use crate::config::Config;
 use crate::engine::{self, Engine, Input};
 use crate::hand_over::hand_over;
-use crate::identity::{self, Enrolled};
+use crate::identity::{self, ActiveEnrollment};
 use crate::link::connect::Connector;
 use crate::link::task::{self, LinkTask};
 use crate::metrics::Metrics;
@@ -31,12 +31,12 @@ pub async fn run<P: Prober>(
     prober: Arc<P>,
     stop: CancellationToken,
 ) -> anyhow::Result<()> {
-    let (key, enrolled) = identity::load(&config.state_dir)?.context(identity::NOT_ENROLLED)?;
+    let (key, enrolment) = identity::load(&config.state_dir)?.context(identity::NOT_ENROLLED)?;
     let metrics = Arc::new(Metrics::new());
     let status = Arc::new(Status::default());
     let boot_id = clock::kernel_boot_id();
-    let listener = listen(config, &enrolled).await?;
-    let (spool, found) = Spool::open(
+    let listener = listen(config, &enrolment).await?;
+    let (spool, recovered) = Spool::open(
         &config.state_dir,
         spool_limits(config),
         key.clone(),
@@ -44,28 +44,28 @@ pub async fn run<P: Prober>(
         metrics.clone(),
     )?;
 
-    let (inputs_tx, inputs) = mpsc::channel(limits::ENGINE_QUEUE);
-    let set_version = cached_set(config, &enrolled, boot_id, &inputs_tx).await;
+    let (inputs_tx, inputs) = mpsc::channel(limits::ENGINE_QUEUE_CAPACITY);
+    let set_version = restore_cached_assignments(config, &enrolment, boot_id, &inputs_tx).await;
     let engine = Engine::new(
-        engine::Surroundings {
+        engine::EngineContext {
             state_dir: config.state_dir.clone(),
             boot_id,
             spool: spool.clone(),
-            resume: found.resume.clone(),
+            resume: recovered.resume.clone(),
             metrics: metrics.clone(),
             status: status.clone(),
-            caps: caps(config),
+            concurrency: concurrency_limits(config),
         },
         prober,
     );
 
-    let connector = Connector::new(config, key, &enrolled);
-    let (leave, leave_requests) = mpsc::channel(1);
+    let connector = Connector::new(config, key, &enrolment);
+    let (leave_tx, handover_requests) = mpsc::channel(1);
     let link = LinkTask::new(
-        task::Surroundings {
+        task::LinkContext {
             connector,
-            leave_requests,
-            enrolled,
+            handover_requests,
+            enrolment,
             state_dir: config.state_dir.clone(),
             boot_id,
             host_name: host_name(),
@@ -75,7 +75,7 @@ pub async fn run<P: Prober>(
             metrics: metrics.clone(),
             status: status.clone(),
         },
-        found,
+        recovered,
     );
 
     let (link_stop, server_stop) = (CancellationToken::new(), CancellationToken::new());
@@ -89,7 +89,7 @@ pub async fn run<P: Prober>(
         error!("the engine stopped unexpectedly");
     } else {
         info!("stopping");
-        hand_over(&leave, &status).await;
+        hand_over(&leave_tx, &status).await;
         stop_engine(&inputs_tx, engine).await;
     }
 
@@ -111,7 +111,7 @@ fn spool_limits(config: &Config) -> SpoolLimits {
     }
 }
 
-fn caps(config: &Config) -> ConcurrencyLimits {
+fn concurrency_limits(config: &Config) -> ConcurrencyLimits {
     ConcurrencyLimits {
         in_flight: config.limits.max_probes_in_flight as usize,
         per_target: config.limits.max_probes_per_target as usize,
@@ -119,11 +119,11 @@ fn caps(config: &Config) -> ConcurrencyLimits {
 }
 
 /// Binds the health and metrics listener, and logs the startup message.
-async fn listen(config: &Config, enrolled: &Enrolled) -> anyhow::Result<TcpListener> {
+async fn listen(config: &Config, enrolment: &ActiveEnrollment) -> anyhow::Result<TcpListener> {
     let listener = server::bind(config).await?;
     info!(
-        agent = %enrolled.agent_id,
-        region = enrolled.region,
+        agent = %enrolment.agent_id,
+        region = enrolment.region,
         listen = %listener.local_addr()?,
         version = env!("CARGO_PKG_VERSION"),
         "agent starts"
@@ -133,18 +133,18 @@ async fn listen(config: &Config, enrolled: &Enrolled) -> anyhow::Result<TcpListe
 
 /// Sends the cached assignment set to the engine, so that a restarted agent works without the
 /// control plane. Returns the set's version, or 0 if there is none.
-async fn cached_set(
+async fn restore_cached_assignments(
     config: &Config,
-    enrolled: &Enrolled,
+    enrolment: &ActiveEnrollment,
     boot_id: [u8; 16],
     engine: &mpsc::Sender<Input>,
 ) -> u64 {
-    let (keys, agent_id) = (enrolled.assignment_keys.clone(), enrolled.agent_id);
+    let (keys, agent_id) = (enrolment.assignment_keys.clone(), enrolment.agent_id);
     match store::load(&config.state_dir, keys, agent_id, boot_id, clock::boot_ms()) {
-        Ok(Some((set, life))) => {
+        Ok(Some((set, age))) => {
             let version = set.version;
             // This can't block, because nothing else is using the channel yet.
-            let _sent = engine.send(Input::Set(Arc::new(set), life)).await;
+            let _sent = engine.send(Input::AssignmentSet(Arc::new(set), age)).await;
             version
         }
         Ok(None) => 0,
@@ -158,7 +158,7 @@ async fn cached_set(
 async fn stop_engine(inputs: &mpsc::Sender<Input>, engine: tokio::task::JoinHandle<()>) {
     let (done_tx, done) = oneshot::channel();
     if inputs.send(Input::Stop(done_tx)).await.is_ok() {
-        let _gone = done.await;
+        let _result = done.await;
     }
     let _joined = engine.await;
 }

@@ -43,21 +43,21 @@ pub fn boot_ms() -> i64 {
 
 /// Simultaneous readings of the boot clock and the monotonic clock, which stops during suspend.
 #[derive(Debug, Clone, Copy)]
-pub struct Moment {
+pub struct ClockReading {
     pub boot_us: i64,
     pub monotonic: Instant,
 }
 
-impl Moment {
+impl ClockReading {
     pub fn now() -> Self {
         Self { boot_us: boot_us(), monotonic: monotonic() }
     }
 
     /// Returns how long the host was suspended between this reading and `later`.
-    pub fn slept_until(&self, later: &Self) -> Duration {
-        let passed = later.boot_us.saturating_sub(self.boot_us).max(0);
+    pub fn suspended_duration(&self, later: &Self) -> Duration {
+        let elapsed = later.boot_us.saturating_sub(self.boot_us).max(0);
         let awake = later.monotonic.saturating_duration_since(self.monotonic);
-        Duration::from_micros(passed.unsigned_abs()).saturating_sub(awake)
+        Duration::from_micros(elapsed.unsigned_abs()).saturating_sub(awake)
     }
 }
 
@@ -75,26 +75,26 @@ pub fn kernel_boot_id() -> [u8; 16] {
 
 /// Reads the monotonic clock and the wall clock together, for converting kernel packet timestamps
 /// into durations.
-pub fn both() -> (Instant, Duration) {
+pub fn monotonic_and_wall() -> (Instant, Duration) {
     let mut best: Option<(Duration, Instant, Duration)> = None;
     // Preemption between the two reads would skew every timestamp, so retry and keep the closest
     // pair.
-    for _ in 0..BOTH_ATTEMPTS {
+    for _ in 0..MAX_PAIRED_READ_ATTEMPTS {
         let (before, wall) = (monotonic(), wall());
-        let apart = monotonic().saturating_duration_since(before);
-        if best.is_none_or(|(least, ..)| apart < least) {
-            best = Some((apart, before, wall));
+        let gap = monotonic().saturating_duration_since(before);
+        if best.is_none_or(|(smallest_gap, ..)| gap < smallest_gap) {
+            best = Some((gap, before, wall));
         }
-        if apart <= BOTH_APART {
+        if gap <= MAX_PAIRED_READ_GAP {
             break;
         }
     }
     best.map_or_else(|| (monotonic(), Duration::ZERO), |(_, now, wall)| (now, wall))
 }
 
-const BOTH_ATTEMPTS: u32 = 4;
+const MAX_PAIRED_READ_ATTEMPTS: u32 = 4;
 /// Upper bound on the time between two clock reads when the thread isn't preempted.
-const BOTH_APART: Duration = Duration::from_micros(5);
+const MAX_PAIRED_READ_GAP: Duration = Duration::from_micros(5);
 
 /// Generates a random 128-bit ID.
 pub fn random_id() -> [u8; 16] {

@@ -7,7 +7,7 @@
 mod egress;
 mod link;
 
-pub use egress::{Egress, Ports};
+pub use egress::{Egress, PortSpec};
 pub use link::{Link, ProxyVariables, Transport};
 
 use hyperverge_protocol::duration::Span;
@@ -28,9 +28,9 @@ pub enum ConfigError {
     #[error(transparent)]
     Settings(#[from] SettingsError),
     #[error("{key} {rule}")]
-    Rule { key: &'static str, rule: String },
+    InvalidValue { key: &'static str, rule: String },
     #[error("{}", .0.iter().map(ToString::to_string).collect::<Vec<_>>().join("\n"))]
-    Several(Vec<Self>),
+    Multiple(Vec<Self>),
 }
 
 /// The agent's configuration.
@@ -137,11 +137,11 @@ impl Default for Config {
 impl Config {
     /// Loads `file`, or the default file if it exists, and applies environment overrides.
     pub fn load(file: Option<&Path>) -> Result<Self, ConfigError> {
-        let named = file.is_some();
+        let is_explicit = file.is_some();
         let path = file.unwrap_or(Path::new(DEFAULT_FILE));
         let text = match std::fs::read_to_string(path) {
             Ok(text) => Some(text),
-            Err(error) if !named && error.kind() == std::io::ErrorKind::NotFound => None,
+            Err(error) if !is_explicit && error.kind() == std::io::ErrorKind::NotFound => None,
             Err(source) => return Err(ConfigError::Read { path: path.to_owned(), source }),
         };
         Self::from_sources(&path.display().to_string(), text.as_deref(), std::env::vars())
@@ -156,7 +156,7 @@ impl Config {
         let mut port = None;
         let mut proxies = ProxyVariables::default();
         for (name, text) in environment {
-            proxies.read(&name, &text);
+            proxies.apply_var(&name, &text);
             match name.as_str() {
                 "LOG_LEVEL" => overrides.insert(0, Override::new("log.level", text, name)),
                 // `WORKER_PORT` takes precedence, so that another process in the same environment
@@ -167,23 +167,23 @@ impl Config {
             }
         }
 
-        let found = merge_layers::<Self>(file_name, file, &overrides);
-        let mut config = found.settings;
+        let layered = merge_layers::<Self>(file_name, file, &overrides);
+        let mut config = layered.settings;
         config.link.environment = proxies;
-        let mut problems: Vec<_> = found.problems.into_iter().map(ConfigError::from).collect();
+        let mut problems: Vec<_> = layered.problems.into_iter().map(ConfigError::from).collect();
         config.server.listen = config.server.listen.trim().to_owned();
         if let Some(port) = port {
             problems.extend(config.set_port(&port).err());
         }
 
-        config.check(&mut problems);
-        if problems.is_empty() { Ok(config) } else { Err(ConfigError::Several(problems)) }
+        config.validate(&mut problems);
+        if problems.is_empty() { Ok(config) } else { Err(ConfigError::Multiple(problems)) }
     }
 
     fn set_port(&mut self, text: &str) -> Result<(), ConfigError> {
-        let port: u16 = text.trim().parse().map_err(|_| rule("PORT", "must be a port number"))?;
+        let port: u16 = text.trim().parse().map_err(|_| invalid_value("PORT", "must be a port number"))?;
         // Ignore an invalid listen address here, because `validate` reports it.
-        if let Ok(mut listen) = self.listen() {
+        if let Ok(mut listen) = self.listen_addr() {
             listen.set_port(port);
             self.server.listen = listen.to_string();
         }
@@ -191,28 +191,28 @@ impl Config {
     }
 
     /// Parses the address of the local listener.
-    pub fn listen(&self) -> Result<SocketAddr, ConfigError> {
+    pub fn listen_addr(&self) -> Result<SocketAddr, ConfigError> {
         self.server
             .listen
             .parse()
-            .map_err(|_| rule("server.listen", "must be an address and a port: 127.0.0.1:4001"))
+            .map_err(|_| invalid_value("server.listen", "must be an address and a port: 127.0.0.1:4001"))
     }
 
     /// Validates all settings, appending any errors to `problems`.
-    fn check(&self, problems: &mut Vec<ConfigError>) {
-        problems.extend(self.listen().err());
+    fn validate(&self, problems: &mut Vec<ConfigError>) {
+        problems.extend(self.listen_addr().err());
         problems.extend(self.egress.policy().err());
         problems.extend(self.egress.rules().err());
-        problems.extend(self.link.own_proxy().err().map(|text| rule("link.proxy", text)));
+        problems.extend(self.link.configured_proxy().err().map(|text| invalid_value("link.proxy", text)));
         problems.extend(
             hyperverge_logging::filter(&self.log.level)
                 .err()
-                .map(|error| rule("log.level", error.to_string())),
+                .map(|error| invalid_value("log.level", error.to_string())),
         );
 
         let Limits { max_probes_in_flight, max_probes_per_target, spool_bytes, spool_age } =
             &self.limits;
-        let (probes, registries) = (1..=100_000, self.domains.registries.trim());
+        let (probe_range, registries) = (1..=100_000, self.domains.registries.trim());
         let rules = [
             (
                 registries.is_empty() || parse_url(registries).is_ok(),
@@ -221,12 +221,12 @@ impl Config {
             ),
             (self.state_dir.is_absolute(), "state_dir", "must be an absolute path"),
             (
-                probes.contains(max_probes_in_flight),
+                probe_range.contains(max_probes_in_flight),
                 "limits.max_probes_in_flight",
                 "must be 1 to 100000",
             ),
             (
-                probes.contains(max_probes_per_target),
+                probe_range.contains(max_probes_per_target),
                 "limits.max_probes_per_target",
                 "must be 1 to 100000",
             ),
@@ -242,13 +242,13 @@ impl Config {
             ),
             ((1..=256).contains(&self.runtime.workers), "runtime.workers", "must be 1 to 256"),
         ];
-        let broken = rules.into_iter().filter(|(holds, ..)| !holds);
-        problems.extend(broken.map(|(_, key, text)| rule(key, text)));
+        let violations = rules.into_iter().filter(|(is_valid, ..)| !is_valid);
+        problems.extend(violations.map(|(_, key, text)| invalid_value(key, text)));
     }
 }
 
-fn rule(key: &'static str, rule: impl Into<String>) -> ConfigError {
-    ConfigError::Rule { key, rule: rule.into() }
+fn invalid_value(key: &'static str, rule: impl Into<String>) -> ConfigError {
+    ConfigError::InvalidValue { key, rule: rule.into() }
 }
 
 #[cfg(test)]
@@ -256,12 +256,12 @@ mod tests {
     use super::*;
 
     fn load(file: &str, environment: &[(&str, &str)]) -> Result<Config, ConfigError> {
-        let pairs = environment.iter().map(|(n, t)| ((*n).to_owned(), (*t).to_owned()));
+        let pairs = environment.iter().map(|(name, value)| ((*name).to_owned(), (*value).to_owned()));
         Config::from_sources("agent.toml", Some(file), pairs)
     }
 
     #[test]
-    fn the_layers_override_each_other() {
+    fn environment_overrides_file_and_defaults() {
         let config = load(
             "state_dir = \"/tmp/x\"\n[limits]\nspool_age = \"2h\"",
             &[("PORT", "9"), ("LOG_LEVEL", "debug"), ("HYPERVERGE_LIMITS__SPOOL_BYTES", "9000000")],
@@ -271,14 +271,14 @@ mod tests {
         assert_eq!(config.log.level, "debug");
         assert_eq!(config.limits.spool_bytes, 9_000_000);
         assert_eq!(config.limits.spool_age, Span::from_secs(7_200));
-        for shared in [[("PORT", "9"), ("WORKER_PORT", "8")], [("WORKER_PORT", "8"), ("PORT", "9")]]
+        for environment in [[("PORT", "9"), ("WORKER_PORT", "8")], [("WORKER_PORT", "8"), ("PORT", "9")]]
         {
-            assert_eq!(load("", &shared).expect("good").server.listen, "127.0.0.1:8");
+            assert_eq!(load("", &environment).expect("good").server.listen, "127.0.0.1:8");
         }
     }
 
     #[test]
-    fn networks_may_have_host_bits_or_be_one_address() {
+    fn allow_list_accepts_host_bits_and_single_addresses() {
         let file = "[egress]\nallow = [\"127.0.0.1/8\", \" 192.0.2.7 \"]";
         let policy = load(file, &[]).expect("good").egress.policy().expect("good");
         let allowed = |address: &str| policy.check_address(address.parse().expect("an address")).is_ok();
@@ -286,7 +286,7 @@ mod tests {
     }
 
     #[test]
-    fn ports_are_numbers_or_ranges_in_file_and_environment() {
+    fn ports_parse_from_file_and_environment() {
         let file = load("[egress]\nports = [443, \"8000-8999\"]", &[]);
         let environment = load("", &[("HYPERVERGE_EGRESS__PORTS", "443, 8000-8999")]);
         for config in [file, environment] {
@@ -295,8 +295,8 @@ mod tests {
     }
 
     #[test]
-    fn bad_values_name_their_key() {
-        for (file, says) in [
+    fn validation_errors_include_key() {
+        for (file, expected) in [
             ("[server]\nlisten = \"here\"", "server.listen"),
             ("state_dir = \"x\"", "state_dir must be an absolute path"),
             ("[limits]\nspool_bytes = 5", "limits.spool_bytes"),
@@ -308,13 +308,13 @@ mod tests {
             ("[log]\nlevel = \"a=b=c\"", "log.level"),
         ] {
             let error = load(file, &[]).expect_err(file);
-            assert!(error.to_string().contains(says), "{file}: {error}");
+            assert!(error.to_string().contains(expected), "{file}: {error}");
         }
 
-        let several = load("state_dir = \"x\"\n[runtime]\nworkers = 0\n[egress]\nalow = []", &[]);
-        let text = several.expect_err("three errors").to_string();
+        let result = load("state_dir = \"x\"\n[runtime]\nworkers = 0\n[egress]\nalow = []", &[]);
+        let text = result.expect_err("three errors").to_string();
         assert_eq!(text.lines().count(), 3, "{text}");
-        let named = Config::load(Some(Path::new("/nonexistent/agent.toml")));
-        assert!(matches!(named, Err(ConfigError::Read { .. })));
+        let missing_file = Config::load(Some(Path::new("/nonexistent/agent.toml")));
+        assert!(matches!(missing_file, Err(ConfigError::Read { .. })));
     }
 }

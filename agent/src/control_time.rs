@@ -16,11 +16,11 @@ use std::time::Duration;
 pub struct ControlTime(Arc<AtomicI64>);
 
 /// Sentinel for an offset that isn't known yet. No real offset can be this low.
-const UNKNOWN: i64 = i64::MIN;
+const UNKNOWN_OFFSET: i64 = i64::MIN;
 
 impl Default for ControlTime {
     fn default() -> Self {
-        Self(Arc::new(AtomicI64::new(UNKNOWN)))
+        Self(Arc::new(AtomicI64::new(UNKNOWN_OFFSET)))
     }
 }
 
@@ -38,7 +38,7 @@ impl ControlTime {
     /// Returns the current time in milliseconds since the Unix epoch.
     pub fn unix_ms(&self) -> i64 {
         match self.0.load(Relaxed) {
-            UNKNOWN => clock::wall_ms(),
+            UNKNOWN_OFFSET => clock::wall_ms(),
             offset_us => clock::boot_us().saturating_add(offset_us).div_euclid(1_000),
         }
     }
@@ -56,7 +56,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn the_wall_clock_counts_only_until_the_control_plane_was_met() {
+    fn wall_clock_is_used_until_offset_is_set() {
         let time = ControlTime::default();
         let (wall, other) = (clock::wall_ms() / 1_000, time.clone());
         assert!((time.unix_s() - wall).abs() <= 5);

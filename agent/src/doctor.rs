@@ -6,7 +6,7 @@ mod network;
 use crate::config::Config;
 use crate::identity;
 use crate::key::AgentKey;
-use crate::probe::icmp::{self, Right};
+use crate::probe::icmp::{self, PingPermission};
 use crate::{clock, durable};
 use std::path::Path;
 
@@ -14,20 +14,20 @@ use std::path::Path;
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct Finding {
     pub layer: &'static str,
-    pub mark: Mark,
-    pub says: String,
+    pub status: FindingStatus,
+    pub message: String,
 }
 
 /// The outcome of a diagnostic.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
-pub enum Mark {
+pub enum FindingStatus {
     Ok,
     /// The diagnostic failed, but the agent can still run.
     Warn,
     Fail,
 }
 
-impl Mark {
+impl FindingStatus {
     pub fn as_str(self) -> &'static str {
         match self {
             Self::Ok => "ok",
@@ -37,89 +37,89 @@ impl Mark {
     }
 }
 
-fn good(layer: &'static str, says: impl Into<String>) -> Finding {
-    Finding { layer, mark: Mark::Ok, says: says.into() }
+fn pass(layer: &'static str, message: impl Into<String>) -> Finding {
+    Finding { layer, status: FindingStatus::Ok, message: message.into() }
 }
 
-fn bad(layer: &'static str, says: impl Into<String>) -> Finding {
-    Finding { layer, mark: Mark::Fail, says: says.into() }
+fn fail(layer: &'static str, message: impl Into<String>) -> Finding {
+    Finding { layer, status: FindingStatus::Fail, message: message.into() }
 }
 
 /// Runs all diagnostics, stopping early if a prerequisite is missing.
-pub async fn examine(config: &Config) -> Vec<Finding> {
-    let mut findings = vec![disk(&config.state_dir), ping()];
+pub async fn diagnose(config: &Config) -> Vec<Finding> {
+    let mut findings = vec![check_disk(&config.state_dir), check_ping()];
     let key = match AgentKey::load(&config.state_dir) {
         Ok(Some(key)) => key,
         Ok(None) => {
-            findings.push(bad("key", "this host has none yet: enrol it with `enroll TOKEN`"));
+            findings.push(fail("key", "this host has none yet: enrol it with `enroll TOKEN`"));
             return findings;
         }
         Err(error) => {
-            findings.push(bad("key", chain(&error)));
+            findings.push(fail("key", format_error_chain(&error)));
             return findings;
         }
     };
-    findings.push(good("key", format!("agent {}", key.agent_id)));
+    findings.push(pass("key", format!("agent {}", key.agent_id)));
 
-    let enrolled = match identity::load_enrollment(&config.state_dir, &key) {
-        Ok(Some(enrolled)) => enrolled,
+    let enrolment = match identity::load_enrollment(&config.state_dir, &key) {
+        Ok(Some(enrolment)) => enrolment,
         Ok(None) => {
-            findings.push(bad("token", "not enrolled: ask for a token and run `enroll TOKEN`"));
+            findings.push(fail("token", "not enrolled: ask for a token and run `enroll TOKEN`"));
             return findings;
         }
         Err(error) => {
-            findings.push(bad("token", chain(&error)));
+            findings.push(fail("token", format_error_chain(&error)));
             return findings;
         }
     };
-    findings.push(good("token", format!("enrolled with a token for {}", enrolled.region)));
+    findings.push(pass("token", format!("enrolled with a token for {}", enrolment.region)));
 
-    findings.extend(network::examine(config, key, &enrolled).await);
-    findings.push(clock_skew(&config.state_dir));
+    findings.extend(network::diagnose(config, key, &enrolment).await);
+    findings.push(check_clock_skew(&config.state_dir));
     findings
 }
 
-fn disk(state_dir: &Path) -> Finding {
-    let probe = state_dir.join("doctor.probe");
-    let written = durable::private_dir(state_dir)
-        .and_then(|()| durable::replace(&probe, b"ok"))
-        .and_then(|()| std::fs::remove_file(&probe));
+fn check_disk(state_dir: &Path) -> Finding {
+    let test_file = state_dir.join("doctor.probe");
+    let written = durable::create_private_dir(state_dir)
+        .and_then(|()| durable::replace(&test_file, b"ok"))
+        .and_then(|()| std::fs::remove_file(&test_file));
     match written {
-        Ok(()) => good("disk", format!("{} can be written and synced", state_dir.display())),
-        Err(error) => bad("disk", format!("{} cannot be written: {error}", state_dir.display())),
+        Ok(()) => pass("disk", format!("{} can be written and synced", state_dir.display())),
+        Err(error) => fail("disk", format!("{} cannot be written: {error}", state_dir.display())),
     }
 }
 
-fn ping() -> Finding {
-    match icmp::right_to_ping() {
-        Ok(Right::PingSockets) => good("ping", "may ping through ping sockets"),
-        Ok(Right::RawSockets) => good("ping", "may ping through raw sockets"),
-        Err(failure) => bad("ping", failure.message),
+fn check_ping() -> Finding {
+    match icmp::check_ping_permission() {
+        Ok(PingPermission::PingSockets) => pass("ping", "may ping through ping sockets"),
+        Ok(PingPermission::RawSockets) => pass("ping", "may ping through raw sockets"),
+        Err(failure) => fail("ping", failure.message),
     }
 }
 
 /// Compares the wall clock with the last known control-plane time.
-fn clock_skew(state_dir: &Path) -> Finding {
+fn check_clock_skew(state_dir: &Path) -> Finding {
     let Some(saved) = crate::engine::load_offset(state_dir) else {
-        return good("clock", "not compared yet: no session in this boot");
+        return pass("clock", "not compared yet: no session in this boot");
     };
     if saved.boot_id != clock::kernel_boot_id() {
-        return good("clock", "not compared yet: no session in this boot");
+        return pass("clock", "not compared yet: no session in this boot");
     }
 
     let control_ms = (clock::boot_us() + saved.offset_us) / 1_000;
     let skew_ms = clock::wall_ms() - control_ms;
     // Skew matters because the wall clock timestamps logs, and may be used to validate
     // certificates.
-    if skew_ms.abs() > SKEW_MS {
-        return bad("clock", format!("the wall clock is {skew_ms} ms off control-plane time"));
+    if skew_ms.abs() > MAX_CLOCK_SKEW_MS {
+        return fail("clock", format!("the wall clock is {skew_ms} ms off control-plane time"));
     }
-    good("clock", format!("the wall clock is {skew_ms} ms off control-plane time"))
+    pass("clock", format!("the wall clock is {skew_ms} ms off control-plane time"))
 }
 
-const SKEW_MS: i64 = 30_000;
+const MAX_CLOCK_SKEW_MS: i64 = 30_000;
 
-fn chain(error: &dyn std::error::Error) -> String {
+fn format_error_chain(error: &dyn std::error::Error) -> String {
     let mut text = error.to_string();
     let mut cause = error.source();
     while let Some(inner) = cause {

@@ -10,7 +10,7 @@ use std::path::Path;
 use std::sync::{Mutex, PoisonError};
 
 /// Serialises writes, because concurrent writes to one path would share a temporary file.
-static REPLACING: Mutex<()> = Mutex::new(());
+static WRITE_LOCK: Mutex<()> = Mutex::new(());
 
 /// Atomically replaces the contents of `path`. The file is only readable by its owner.
 pub fn replace(path: &Path, bytes: &[u8]) -> io::Result<()> {
@@ -22,13 +22,13 @@ pub fn replace_with(
     path: &Path,
     write: &mut dyn FnMut(&mut File) -> io::Result<()>,
 ) -> io::Result<()> {
-    let _one_by_one = REPLACING.lock().unwrap_or_else(PoisonError::into_inner);
-    let beside = path.with_extension("new");
+    let _guard = WRITE_LOCK.lock().unwrap_or_else(PoisonError::into_inner);
+    let temp_path = path.with_extension("new");
     let mut file =
-        OpenOptions::new().write(true).create(true).truncate(true).mode(0o600).open(&beside)?;
+        OpenOptions::new().write(true).create(true).truncate(true).mode(0o600).open(&temp_path)?;
     write(&mut file)?;
     file.sync_all()?;
-    std::fs::rename(&beside, path)?;
+    std::fs::rename(&temp_path, path)?;
     sync_parent(path)
 }
 
@@ -42,7 +42,7 @@ pub fn sync_parent(path: &Path) -> io::Result<()> {
 
 /// Creates a directory that only its owner can access, or tightens an existing directory's
 /// permissions.
-pub fn private_dir(path: &Path) -> io::Result<()> {
+pub fn create_private_dir(path: &Path) -> io::Result<()> {
     if !path.is_dir() {
         DirBuilder::new().recursive(true).mode(0o700).create(path)?;
     }
@@ -63,8 +63,8 @@ pub fn read(path: &Path, limit: u64) -> io::Result<Option<Vec<u8>>> {
     let mut bytes = Vec::new();
     file.take(limit + 1).read_to_end(&mut bytes)?;
     if bytes.len() as u64 > limit {
-        let rule = format!("{} is larger than {limit} bytes", path.display());
-        return Err(io::Error::new(io::ErrorKind::InvalidData, rule));
+        let message = format!("{} is larger than {limit} bytes", path.display());
+        return Err(io::Error::new(io::ErrorKind::InvalidData, message));
     }
     Ok(Some(bytes))
 }
@@ -74,10 +74,10 @@ mod tests {
     use super::*;
 
     #[test]
-    fn a_file_is_replaced_whole_and_private() {
+    fn replace_writes_private_file_without_leftovers() {
         let dir = tempfile::tempdir().expect("a directory");
         let inner = dir.path().join("a/b");
-        private_dir(&inner).expect("made");
+        create_private_dir(&inner).expect("made");
         let path = inner.join("f.json");
         assert_eq!(read(&path, 10).expect("absent"), None);
         replace(&path, b"one").expect("written");
@@ -90,7 +90,7 @@ mod tests {
     }
 
     #[test]
-    fn many_replace_one_file_at_once() {
+    fn concurrent_replaces_succeed() {
         let dir = tempfile::tempdir().expect("a directory");
         let path = dir.path().join("f.json");
         std::thread::scope(|scope| {

@@ -9,7 +9,7 @@ use crate::addresses::KnownAddresses;
 use crate::config::Config;
 use crate::identity::{self, Enrollment, IdentityError};
 use crate::key::AgentKey;
-use crate::link::ask::{ask, with_remedy};
+use crate::link::ask::{send_request, describe_rejection};
 use crate::link::connect::{ConnectError, Connector};
 use crate::link::frames::LinkIoError;
 use crate::spool::{self, SpoolError};
@@ -32,25 +32,25 @@ pub enum EnrollError {
     #[error("the control plane cannot be reached")]
     Connect(#[source] ConnectError),
     #[error("the control plane has another key than the token names; ask for a new token")]
-    OtherKey(#[source] ConnectError),
+    PinMismatch(#[source] ConnectError),
     #[error("the control plane did not answer")]
     Link(#[from] LinkIoError),
     #[error("the control plane refused: {0}")]
-    Refused(String),
+    Rejected(String),
     #[error(
         "the control plane does not know this agent by its rotated key; empty {0}, and enrol it \
          with a new token"
     )]
-    OtherAgent(std::path::PathBuf),
+    UnknownRotatedKey(std::path::PathBuf),
     #[error(
         "this agent is already enrolled in another control plane; use another state_dir, or remove {0}"
     )]
-    Elsewhere(std::path::PathBuf),
+    EnrolledElsewhere(std::path::PathBuf),
 }
 
 impl From<ConnectError> for EnrollError {
     fn from(error: ConnectError) -> Self {
-        if error.has_wrong_pin() { Self::OtherKey(error) } else { Self::Connect(error) }
+        if error.has_pin_mismatch() { Self::PinMismatch(error) } else { Self::Connect(error) }
     }
 }
 
@@ -71,21 +71,21 @@ pub fn is_enrolled(config: &Config) -> Result<bool, EnrollError> {
 pub async fn enroll(config: &Config, token: &str) -> Result<Outcome, EnrollError> {
     let token = EnrollmentToken::parse(token)?;
     let key = AgentKey::load_or_create(&config.state_dir)?;
-    let before = identity::load_enrollment(&config.state_dir, &key)?;
-    let AgentKey { agent_id, signing } = key;
-    let is_rotated = agent_id != fingerprint(&signing);
-    let routes = KnownAddresses::of(&token).routes(agent_id, config.link.transport);
-    let connector = Connector { key: signing, pins: pins(&token), settings: config.link.clone() };
+    let existing = identity::load_enrollment(&config.state_dir, &key)?;
+    let AgentKey { agent_id, signing_key } = key;
+    let is_rotated = agent_id != fingerprint(&signing_key);
+    let routes = KnownAddresses::from_token(&token).routes(agent_id, config.link.transport);
+    let connector = Connector { key: signing_key, pins: pinned_keys(&token), settings: config.link.clone() };
     let connect = || connector.connect(routes.attempts(clock::boot_ms()), None);
 
-    let is_of_token = |key: &VerifyingKey| hex::encode(key) == token.assignment_key;
+    let matches_token = |key: &VerifyingKey| hex::encode(key) == token.assignment_key;
     // If the keys differ, the token is only for the same control plane if that control plane
     // recognises this agent.
-    let has_other_keys = before.is_some_and(|it| !it.assignment_keys.iter().any(is_of_token));
-    let standing = agent_frame::Body::Standing(StandingRequest { is_enrolling: true });
+    let has_different_keys = existing.is_some_and(|enrolment| !enrolment.assignment_keys.iter().any(matches_token));
+    let status_request = agent_frame::Body::Standing(StandingRequest { is_enrolling: true });
     // Registering an unknown rotated key would create a second agent with a different ID.
-    if (has_other_keys || is_rotated) && ask(connect().await?, standing).await?.is_err() {
-        let error = if is_rotated { EnrollError::OtherAgent } else { EnrollError::Elsewhere };
+    if (has_different_keys || is_rotated) && send_request(connect().await?, status_request).await?.is_err() {
+        let error = if is_rotated { EnrollError::UnknownRotatedKey } else { EnrollError::EnrolledElsewhere };
         return Err(error(config.state_dir.clone()));
     }
 
@@ -96,20 +96,20 @@ pub async fn enroll(config: &Config, token: &str) -> Result<Outcome, EnrollError
         host_name: host_name(),
         version: env!("CARGO_PKG_VERSION").to_owned(),
     };
-    let enrolled = ask(link, agent_frame::Body::Enroll(request)).await?.map_err(|refusal| {
-        let code = refusal.code().as_str_name().trim_start_matches("REFUSAL_CODE_");
-        EnrollError::Refused(format!("{} ({code})", with_remedy(refusal.code(), &refusal.message)))
+    let enrolment = send_request(link, agent_frame::Body::Enroll(request)).await?.map_err(|rejection| {
+        let code = rejection.code().as_str_name().trim_start_matches("REFUSAL_CODE_");
+        EnrollError::Rejected(format!("{} ({code})", describe_rejection(rejection.code(), &rejection.message)))
     })?;
 
-    let region = enrolled.region;
+    let region = enrolment.region;
     Enrollment::new(&token, region.clone(), agent_id).save(&config.state_dir)?;
     Ok(Outcome { agent_id, region })
 }
 
 /// Decodes the token's link keys, which were already validated when the token was parsed.
-fn pins(token: &EnrollmentToken) -> Vec<VerifyingKey> {
-    let key = |text: &String| {
+fn pinned_keys(token: &EnrollmentToken) -> Vec<VerifyingKey> {
+    let decode_key = |text: &String| {
         hex::decode(text).ok().and_then(|raw| hyperverge_protocol::identity::public_key(&raw).ok())
     };
-    token.link_keys.iter().filter_map(key).collect()
+    token.link_keys.iter().filter_map(decode_key).collect()
 }

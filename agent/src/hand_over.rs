@@ -10,28 +10,28 @@ use tokio::sync::{mpsc, oneshot};
 use tokio::time::{sleep, timeout};
 use tracing::info;
 
-const POLL: Duration = Duration::from_millis(100);
+const POLL_INTERVAL: Duration = Duration::from_millis(100);
 
 /// Announces the shutdown through `link`, and waits until this agent has no slots left. Returns
 /// immediately if no other agent can take over.
 pub(crate) async fn hand_over(link: &mpsc::Sender<oneshot::Sender<bool>>, status: &Status) {
-    let (asker, answer) = oneshot::channel();
-    if status.link().session.is_none() || link.try_send(asker).is_err() {
+    let (reply_tx, reply_rx) = oneshot::channel();
+    if status.link().session.is_none() || link.try_send(reply_tx).is_err() {
         return;
     }
-    if timeout(limits::STOP_ASK, answer).await != Ok(Ok(true)) {
+    if timeout(limits::HANDOVER_REPLY_TIMEOUT, reply_rx).await != Ok(Ok(true)) {
         return;
     }
 
-    let moved = async {
-        while status.monitors.load(Relaxed) > 0 {
-            sleep(POLL).await;
+    let all_reassigned = async {
+        while status.monitor_count.load(Relaxed) > 0 {
+            sleep(POLL_INTERVAL).await;
         }
     };
-    let _some_stay = timeout(limits::STOP_HAND_OVER, moved).await;
+    let _result = timeout(limits::HANDOVER_TIMEOUT, all_reassigned).await;
 
     // Keep running briefly, because slots that are due just after the new set still belong to this
     // agent.
-    sleep(ASSIGNMENT_LEAD_TIME + POLL).await;
-    info!(left = status.monitors.load(Relaxed), "monitors are handed over");
+    sleep(ASSIGNMENT_LEAD_TIME + POLL_INTERVAL).await;
+    info!(left = status.monitor_count.load(Relaxed), "monitors are handed over");
 }

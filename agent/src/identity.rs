@@ -25,13 +25,13 @@ pub enum IdentityError {
     #[error("cannot read or write {path}")]
     File { path: PathBuf, source: io::Error },
     #[error("{path} does not hold an ed25519 key in PKCS#8 PEM")]
-    Key { path: PathBuf },
+    InvalidKey { path: PathBuf },
     #[error("{path} is damaged: {rule}; enrol again")]
-    Record { path: PathBuf, rule: String },
+    CorruptEnrollment { path: PathBuf, rule: String },
     #[error(
         "{path} is accessible to other users; chmod 600 it, and enrol again if it may have leaked"
     )]
-    Exposed { path: PathBuf },
+    InsecurePermissions { path: PathBuf },
 }
 
 pub(crate) fn file_error(path: &Path) -> impl FnOnce(io::Error) -> IdentityError + '_ {
@@ -57,7 +57,7 @@ pub struct Enrollment {
 
 /// An enrolment with decoded keys.
 #[derive(Debug, Clone)]
-pub struct Enrolled {
+pub struct ActiveEnrollment {
     pub agent_id: AgentId,
     pub region: String,
     pub addresses: KnownAddresses,
@@ -66,9 +66,9 @@ pub struct Enrolled {
     pub assignment_keys: Vec<VerifyingKey>,
 }
 
-impl Enrolled {
+impl ActiveEnrollment {
     /// Returns `true` if both enrolments trust the same control plane keys.
-    pub fn has_keys_of(&self, other: &Self) -> bool {
+    pub fn has_same_keys(&self, other: &Self) -> bool {
         self.pins == other.pins && self.assignment_keys == other.assignment_keys
     }
 }
@@ -77,7 +77,7 @@ impl Enrollment {
     /// Creates an enrolment from the addresses and keys in `token`.
     pub fn new(token: &EnrollmentToken, region: String, agent_id: AgentId) -> Self {
         Self {
-            addresses: KnownAddresses::of(token),
+            addresses: KnownAddresses::from_token(token),
             link_keys: token.link_keys.clone(),
             assignment_key: token.assignment_key.clone(),
             old_assignment_keys: Vec::new(),
@@ -87,8 +87,8 @@ impl Enrollment {
     }
 
     /// Validates the enrolment and decodes its keys.
-    pub fn keys(&self) -> Result<Enrolled, String> {
-        let key = |text: &String| {
+    pub fn decode(&self) -> Result<ActiveEnrollment, String> {
+        let decode_key = |text: &String| {
             let raw = hex::decode(text).map_err(|_| "a key is not hexadecimal".to_owned())?;
             identity::public_key(&raw).map_err(|error| error.to_string())
         };
@@ -98,23 +98,23 @@ impl Enrollment {
         }
 
         let assignment_keys = self.old_assignment_keys.iter().chain([&self.assignment_key]);
-        Ok(Enrolled {
+        Ok(ActiveEnrollment {
             agent_id,
             region: self.region.clone(),
             addresses: self.addresses.clone(),
-            pins: self.link_keys.iter().map(key).collect::<Result<_, _>>()?,
-            assignment_keys: assignment_keys.map(key).collect::<Result<_, _>>()?,
+            pins: self.link_keys.iter().map(decode_key).collect::<Result<_, _>>()?,
+            assignment_keys: assignment_keys.map(decode_key).collect::<Result<_, _>>()?,
         })
     }
 
     /// Writes the enrolment to `state_dir` atomically.
     pub fn save(&self, state_dir: &Path) -> Result<(), IdentityError> {
         let path = state_dir.join(ENROLLMENT_FILE);
-        let record = |error: serde_json::Error| IdentityError::Record {
+        let to_error = |error: serde_json::Error| IdentityError::CorruptEnrollment {
             path: path.clone(),
             rule: error.to_string(),
         };
-        let json = serde_json::to_vec_pretty(self).map_err(record)?;
+        let json = serde_json::to_vec_pretty(self).map_err(to_error)?;
         durable::replace(&path, &json).map_err(file_error(&path))
     }
 }
@@ -124,44 +124,44 @@ impl Enrollment {
 pub fn load_enrollment(
     state_dir: &Path,
     key: &AgentKey,
-) -> Result<Option<Enrolled>, IdentityError> {
+) -> Result<Option<ActiveEnrollment>, IdentityError> {
     let Some(record) = read_enrollment(state_dir)? else { return Ok(None) };
-    let damaged = |rule| IdentityError::Record { path: state_dir.join(ENROLLMENT_FILE), rule };
-    let enrolled = record.keys().map_err(damaged)?;
-    if enrolled.agent_id != key.agent_id {
-        return Err(damaged("it does not match agent.key".to_owned()));
+    let corrupt = |reason| IdentityError::CorruptEnrollment { path: state_dir.join(ENROLLMENT_FILE), rule: reason };
+    let enrolment = record.decode().map_err(corrupt)?;
+    if enrolment.agent_id != key.agent_id {
+        return Err(corrupt("it does not match agent.key".to_owned()));
     }
-    Ok(Some(enrolled))
+    Ok(Some(enrolment))
 }
 
 /// Loads the key and the enrolment. Returns `None` if this host is not enrolled.
-pub fn load(state_dir: &Path) -> Result<Option<(AgentKey, Enrolled)>, IdentityError> {
+pub fn load(state_dir: &Path) -> Result<Option<(AgentKey, ActiveEnrollment)>, IdentityError> {
     let Some(key) = AgentKey::load(state_dir)? else { return Ok(None) };
-    Ok(load_enrollment(state_dir, &key)?.map(|enrolled| (key, enrolled)))
+    Ok(load_enrollment(state_dir, &key)?.map(|enrolment| (key, enrolment)))
 }
 
 fn read_enrollment(state_dir: &Path) -> Result<Option<Enrollment>, IdentityError> {
     let path = state_dir.join(ENROLLMENT_FILE);
-    let json = durable::read(&path, limits::SMALL_FILE_BYTES).map_err(file_error(&path))?;
+    let json = durable::read(&path, limits::MAX_STATE_FILE_BYTES).map_err(file_error(&path))?;
     let record = json.map(|json| serde_json::from_slice(&json)).transpose();
-    record.map_err(|error| IdentityError::Record { path, rule: error.to_string() })
+    record.map_err(|error| IdentityError::CorruptEnrollment { path, rule: error.to_string() })
 }
 
 /// Saves the changes from `before` to `after`. Returns `false` without writing if the host has
 /// since been re-enrolled with different keys.
 pub fn save_changes(
     state_dir: &Path,
-    before: &Enrolled,
-    after: &Enrolled,
+    before: &ActiveEnrollment,
+    after: &ActiveEnrollment,
 ) -> Result<bool, IdentityError> {
-    let stored = read_enrollment(state_dir)?.and_then(|record| record.keys().ok());
-    let is_same = |it: &Enrolled| it.agent_id == before.agent_id && it.has_keys_of(before);
+    let stored = read_enrollment(state_dir)?.and_then(|record| record.decode().ok());
+    let is_same = |candidate: &ActiveEnrollment| candidate.agent_id == before.agent_id && candidate.has_same_keys(before);
     let Some(stored) = stored.filter(is_same) else { return Ok(false) };
 
-    let addresses = if after.addresses == before.addresses { &stored } else { after };
+    let address_source = if after.addresses == before.addresses { &stored } else { after };
     let mut assignment_keys: Vec<String> = after.assignment_keys.iter().map(hex::encode).collect();
     let record = Enrollment {
-        addresses: addresses.addresses.clone(),
+        addresses: address_source.addresses.clone(),
         link_keys: after.pins.iter().map(hex::encode).collect(),
         assignment_key: assignment_keys.pop().unwrap_or_default(),
         old_assignment_keys: assignment_keys,
@@ -177,10 +177,10 @@ mod tests {
     use ed25519_dalek::SigningKey;
 
     #[test]
-    fn an_enrolment_belongs_to_its_key() {
+    fn enrolment_only_loads_with_matching_key() {
         let dir = tempfile::tempdir().expect("a directory");
         let key = AgentKey::load_or_create(dir.path()).expect("made");
-        let public = hex::encode(key.signing.verifying_key());
+        let public = hex::encode(key.signing_key.verifying_key());
         let token = EnrollmentToken::new(
             vec!["localhost:4433".into()],
             vec![public.clone()],
@@ -190,10 +190,10 @@ mod tests {
         );
         let record = Enrollment::new(&token, "eu".into(), key.agent_id);
         record.save(dir.path()).expect("saved");
-        let enrolled = load_enrollment(dir.path(), &key).expect("good").expect("there");
-        assert_eq!(enrolled.pins, [key.signing.verifying_key()]);
+        let enrolment = load_enrollment(dir.path(), &key).expect("good").expect("there");
+        assert_eq!(enrolment.pins, [key.signing_key.verifying_key()]);
         let other = SigningKey::from_bytes(&[9; 32]).into();
-        assert!(matches!(load_enrollment(dir.path(), &other), Err(IdentityError::Record { .. })));
+        assert!(matches!(load_enrollment(dir.path(), &other), Err(IdentityError::CorruptEnrollment { .. })));
         let text = std::fs::read_to_string(dir.path().join(ENROLLMENT_FILE)).expect("readable");
         assert!(!text.contains(&hex::encode([1u8; 32])), "the secret is not kept");
     }

@@ -11,63 +11,63 @@ use hyperverge_protocol::identity::{AgentId, fingerprint};
 use std::os::unix::fs::PermissionsExt;
 use std::path::Path;
 
-const FILE: &str = "agent.key";
-const NEXT_FILE: &str = "agent-next.key";
-const ID_LINE: &str = "Agent: ";
+const KEY_FILE: &str = "agent.key";
+const NEXT_KEY_FILE: &str = "agent-next.key";
+const ID_PREFIX: &str = "Agent: ";
 
 /// An agent's ID and private key.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct AgentKey {
     pub agent_id: AgentId,
-    pub signing: SigningKey,
+    pub signing_key: SigningKey,
 }
 
 impl From<SigningKey> for AgentKey {
-    fn from(signing: SigningKey) -> Self {
-        Self { agent_id: fingerprint(&signing), signing }
+    fn from(signing_key: SigningKey) -> Self {
+        Self { agent_id: fingerprint(&signing_key), signing_key }
     }
 }
 
 impl AgentKey {
     /// Loads the agent's key. Returns `None` if there is none.
     pub fn load(state_dir: &Path) -> Result<Option<Self>, IdentityError> {
-        read(&state_dir.join(FILE))
+        read(&state_dir.join(KEY_FILE))
     }
 
     /// Loads the agent's key, generating and saving a new key if there is none.
     pub fn load_or_create(state_dir: &Path) -> Result<Self, IdentityError> {
-        durable::private_dir(state_dir).map_err(file_error(state_dir))?;
+        durable::create_private_dir(state_dir).map_err(file_error(state_dir))?;
         match Self::load(state_dir)? {
             Some(key) => Ok(key),
             None => {
-                Self::from(SigningKey::generate(&mut clock::rng())).write(&state_dir.join(FILE))
+                Self::from(SigningKey::generate(&mut clock::rng())).write(&state_dir.join(KEY_FILE))
             }
         }
     }
 
     /// Returns the key to rotate to, reusing the key from an interrupted rotation if there is one.
     /// It is saved alongside the current key.
-    pub fn next(&self, state_dir: &Path) -> Result<Self, IdentityError> {
-        let path = state_dir.join(NEXT_FILE);
+    pub fn load_or_create_next(&self, state_dir: &Path) -> Result<Self, IdentityError> {
+        let path = state_dir.join(NEXT_KEY_FILE);
         match read(&path)?.filter(|next| next.agent_id == self.agent_id) {
             Some(next) => Ok(next),
-            None => Self { signing: SigningKey::generate(&mut clock::rng()), ..*self }.write(&path),
+            None => Self { signing_key: SigningKey::generate(&mut clock::rng()), ..*self }.write(&path),
         }
     }
 
     /// Completes a rotation by replacing the current key file with the next key.
-    pub fn use_next(state_dir: &Path) -> Result<(), IdentityError> {
-        let path = state_dir.join(FILE);
-        let renamed = std::fs::rename(state_dir.join(NEXT_FILE), &path);
+    pub fn promote_next(state_dir: &Path) -> Result<(), IdentityError> {
+        let path = state_dir.join(KEY_FILE);
+        let renamed = std::fs::rename(state_dir.join(NEXT_KEY_FILE), &path);
         renamed.and_then(|()| durable::sync_parent(&path)).map_err(file_error(&path))
     }
 
     fn write(self, path: &Path) -> Result<Self, IdentityError> {
-        let pem = self.signing.to_pkcs8_pem(LineEnding::LF);
-        let pem = pem.map_err(|_| IdentityError::Key { path: path.to_owned() })?;
-        let text = match self.agent_id == fingerprint(&self.signing) {
+        let pem = self.signing_key.to_pkcs8_pem(LineEnding::LF);
+        let pem = pem.map_err(|_| IdentityError::InvalidKey { path: path.to_owned() })?;
+        let text = match self.agent_id == fingerprint(&self.signing_key) {
             true => pem.to_string(),
-            false => format!("{ID_LINE}{}\n{}", self.agent_id, *pem),
+            false => format!("{ID_PREFIX}{}\n{}", self.agent_id, *pem),
         };
         durable::replace(path, text.as_bytes()).map_err(file_error(path))?;
         Ok(self)
@@ -75,21 +75,21 @@ impl AgentKey {
 }
 
 fn read(path: &Path) -> Result<Option<AgentKey>, IdentityError> {
-    let bytes = durable::read(path, limits::SMALL_FILE_BYTES).map_err(file_error(path))?;
+    let bytes = durable::read(path, limits::MAX_STATE_FILE_BYTES).map_err(file_error(path))?;
     let Some(bytes) = bytes else { return Ok(None) };
     let mode = path.metadata().map_err(file_error(path))?.permissions().mode();
     if mode & 0o077 != 0 {
-        return Err(IdentityError::Exposed { path: path.to_owned() });
+        return Err(IdentityError::InsecurePermissions { path: path.to_owned() });
     }
     let key = std::str::from_utf8(&bytes).ok().and_then(parse);
-    key.map(Some).ok_or_else(|| IdentityError::Key { path: path.to_owned() })
+    key.map(Some).ok_or_else(|| IdentityError::InvalidKey { path: path.to_owned() })
 }
 
 fn parse(text: &str) -> Option<AgentKey> {
-    let Some((id, pem)) = text.strip_prefix(ID_LINE).and_then(|rest| rest.split_once('\n')) else {
+    let Some((id, pem)) = text.strip_prefix(ID_PREFIX).and_then(|rest| rest.split_once('\n')) else {
         return SigningKey::from_pkcs8_pem(text).ok().map(AgentKey::from);
     };
-    Some(AgentKey { agent_id: id.parse().ok()?, signing: SigningKey::from_pkcs8_pem(pem).ok()? })
+    Some(AgentKey { agent_id: id.parse().ok()?, signing_key: SigningKey::from_pkcs8_pem(pem).ok()? })
 }
 
 #[cfg(test)]
@@ -97,28 +97,28 @@ mod tests {
     use super::*;
 
     #[test]
-    fn a_key_is_made_once_and_kept_private() {
+    fn key_is_created_once_and_must_stay_private() {
         let dir = tempfile::tempdir().expect("a directory");
         let state = dir.path().join("state");
         assert!(AgentKey::load(&state).expect("nothing there").is_none());
         let key = AgentKey::load_or_create(&state).expect("made");
         assert_eq!(AgentKey::load_or_create(&state).expect("kept"), key);
-        let file = state.join(FILE);
+        let file = state.join(KEY_FILE);
         let pem = std::fs::read_to_string(&file).expect("readable");
         assert!(pem.starts_with("-----BEGIN PRIVATE KEY-----"));
         std::fs::set_permissions(&file, std::fs::Permissions::from_mode(0o644)).expect("set");
-        assert!(matches!(AgentKey::load(&state), Err(IdentityError::Exposed { .. })));
+        assert!(matches!(AgentKey::load(&state), Err(IdentityError::InsecurePermissions { .. })));
     }
 
     #[test]
-    fn next_key_survives_an_interruption_and_keeps_the_id() {
+    fn interrupted_rotation_reuses_next_key_and_keeps_id() {
         let dir = tempfile::tempdir().expect("a directory");
         let first = AgentKey::load_or_create(dir.path()).expect("made");
-        let next = first.next(dir.path()).expect("made");
-        assert_eq!(first.next(dir.path()).expect("kept"), next);
+        let next = first.load_or_create_next(dir.path()).expect("made");
+        assert_eq!(first.load_or_create_next(dir.path()).expect("kept"), next);
         assert_eq!(AgentKey::load(dir.path()).expect("readable").as_ref(), Some(&first));
-        AgentKey::use_next(dir.path()).expect("renamed");
+        AgentKey::promote_next(dir.path()).expect("renamed");
         assert_eq!(AgentKey::load(dir.path()).expect("readable").as_ref(), Some(&next));
-        assert_eq!((next.agent_id, next.signing == first.signing), (first.agent_id, false));
+        assert_eq!((next.agent_id, next.signing_key == first.signing_key), (first.agent_id, false));
     }
 }

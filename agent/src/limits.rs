@@ -4,58 +4,58 @@
 use std::time::Duration;
 
 /// Capacity of the channel that carries check results to the engine.
-pub const RESULTS_QUEUE: usize = 4_096;
+pub const RESULT_QUEUE_CAPACITY: usize = 4_096;
 /// Maximum number of results that the engine handles per loop iteration.
-pub const RESULTS_AT_ONCE: usize = 512;
+pub const RESULT_BATCH_SIZE: usize = 512;
 /// Maximum number of rows buffered in memory before spooling. Beyond this, slots are reported as
 /// missed.
-pub const ROWS_WAITING: usize = 50_000;
+pub const MAX_PENDING_ROWS: usize = 50_000;
 /// Capacity of the engine's input channel.
-pub const ENGINE_QUEUE: usize = 64;
+pub const ENGINE_QUEUE_CAPACITY: usize = 64;
 /// Maximum number of confirmation orders deferred while an assignment set is being prepared.
-pub const BURSTS_WAITING: usize = 256;
+pub const MAX_DEFERRED_CONFIRMATIONS: usize = 256;
 /// Maximum number of concurrent test runs.
-pub const TRIALS: usize = 16;
+pub const MAX_CONCURRENT_TRIALS: usize = 16;
 /// Maximum number of concurrent traceroutes. Each uses up to 30 sockets.
-pub const TRACES: usize = 8;
+pub const MAX_CONCURRENT_TRACES: usize = 8;
 /// Capacity of the spool thread's command channel.
-pub const SPOOL_QUEUE: usize = 256;
+pub const SPOOL_QUEUE_CAPACITY: usize = 256;
 /// Size of the in-memory cache of unacknowledged batches, which avoids most disk reads.
 pub const SPOOL_CACHE_BYTES: usize = 8 * 1024 * 1024;
 /// Maximum size of a record in a spool segment.
-pub const RECORD_BYTES: usize = hyperverge_protocol::limits::MAX_FRAME_BYTES + 1_024;
+pub const MAX_RECORD_BYTES: usize = hyperverge_protocol::limits::MAX_FRAME_BYTES + 1_024;
 /// How often the spool's metadata file is updated.
-pub const SPOOL_META_EVERY_MS: i64 = 10_000;
+pub const SPOOL_META_INTERVAL_MS: i64 = 10_000;
 /// Capacity of the queue of frames received from the control plane.
-pub const FRAMES_RECEIVED: usize = 64;
+pub const RECV_QUEUE_CAPACITY: usize = 64;
 /// Capacity of the queue of outgoing frames, including [`SEND_QUEUE_RESERVE`].
-pub const FRAMES_SENDING: usize = 16;
+pub const SEND_QUEUE_CAPACITY: usize = 16;
 /// Number of entries in the outgoing frame queue that are reserved for heartbeats.
-pub const FRAMES_RESERVED: usize = 2;
+pub const SEND_QUEUE_RESERVE: usize = 2;
 
 /// Timeout for the handshake with a single address.
 pub const CONNECT_TIMEOUT: Duration = Duration::from_secs(5);
 /// Timeout for a DNS lookup.
 pub const LOOKUP_TIMEOUT: Duration = Duration::from_secs(5);
 /// Maximum number of IP addresses to try per hostname.
-pub const ADDRESSES_PER_NAME: usize = 8;
+pub const MAX_ADDRESSES_PER_HOST: usize = 8;
 /// Delay between connection attempts to successive IP addresses of one host.
-pub const ADDRESSES_APART: Duration = Duration::from_millis(250);
+pub const CONNECTION_ATTEMPT_DELAY: Duration = Duration::from_millis(250);
 /// Timeout for establishing a WebSocket, including the proxy tunnel and all handshakes.
 pub const WEBSOCKET_TIMEOUT: Duration = Duration::from_secs(10);
 /// How long to wait for the final frames to be sent when closing a connection.
-pub const FLUSH: Duration = Duration::from_secs(1);
+pub const FLUSH_TIMEOUT: Duration = Duration::from_secs(1);
 /// Timeout for a one-off request outside a session, such as enrolment.
-pub const ANSWER_TIMEOUT: Duration = Duration::from_secs(15);
+pub const REQUEST_TIMEOUT: Duration = Duration::from_secs(15);
 /// Initial reconnect backoff.
-pub const RECONNECT_FIRST: Duration = Duration::from_millis(200);
+pub const INITIAL_RECONNECT_DELAY: Duration = Duration::from_millis(200);
 /// Maximum reconnect backoff.
-pub const RECONNECT_CAP: Duration = Duration::from_secs(15);
+pub const MAX_RECONNECT_DELAY: Duration = Duration::from_secs(15);
 /// Delay before reconnecting after the control plane has rejected this agent.
-pub const REJECTED_WAIT: Duration = Duration::from_secs(300);
+pub const REJECTED_RETRY_DELAY: Duration = Duration::from_secs(300);
 
 /// QUIC keep-alive interval. Some routers drop idle UDP flows after 20 to 30 s.
-pub const KEEP_ALIVE: Duration = Duration::from_secs(15);
+pub const KEEP_ALIVE_INTERVAL: Duration = Duration::from_secs(15);
 /// QUIC idle timeout, equal to three keep-alive intervals.
 pub const IDLE_TIMEOUT: Duration = Duration::from_secs(45);
 /// QUIC receive window per stream, in bytes.
@@ -67,26 +67,26 @@ pub const SEND_WINDOW: u64 = 4 * 1024 * 1024;
 
 /// How long to wait during shutdown for the control plane to say whether another agent can take
 /// over.
-pub const STOP_ASK: Duration = Duration::from_secs(2);
+pub const HANDOVER_REPLY_TIMEOUT: Duration = Duration::from_secs(2);
 /// How long to wait during shutdown for monitors to be reassigned.
-pub const STOP_HAND_OVER: Duration = Duration::from_secs(8);
+pub const HANDOVER_TIMEOUT: Duration = Duration::from_secs(8);
 /// How long running checks may continue during shutdown.
-pub const STOP_PROBES: Duration = Duration::from_secs(5);
+pub const SHUTDOWN_GRACE_PERIOD: Duration = Duration::from_secs(5);
 /// How long to wait for batch acknowledgements during shutdown.
-pub const STOP_LINK: Duration = Duration::from_secs(3);
+pub const SHUTDOWN_ACK_TIMEOUT: Duration = Duration::from_secs(3);
 /// How long a check may overrun its timeout before it is aborted with `agent_fault`.
-pub const PROBE_OVERTIME: Duration = Duration::from_secs(2);
+pub const MAX_PROBE_OVERRUN: Duration = Duration::from_secs(2);
 /// Maximum time that the engine sleeps between loop iterations.
-pub const ENGINE_TICK_MS: i64 = 500;
+pub const MAX_ENGINE_SLEEP_MS: i64 = 500;
 /// How often the clock offset and the assignment set's age are saved.
-pub const PERSIST_EVERY_MS: i64 = 30_000;
+pub const PERSIST_INTERVAL_MS: i64 = 30_000;
 /// Maximum lifetime of an assignment set.
-pub const SET_LIFETIME_MS: u64 = 7 * 24 * 3600 * 1000;
+pub const MAX_SET_LIFETIME_MS: u64 = 7 * 24 * 3600 * 1000;
 /// Maximum size of the cached assignment set file.
-pub const SET_FILE_BYTES: u64 = 160 * 1024 * 1024;
+pub const MAX_SET_FILE_BYTES: u64 = 160 * 1024 * 1024;
 /// Upper bound for anchors and slot numbers. As a timestamp, this is around the year 144,000.
-pub const TIME_MS: i64 = 1 << 52;
+pub const MAX_TIMESTAMP_MS: i64 = 1 << 52;
 /// Maximum size of a configuration, token or state file.
-pub const SMALL_FILE_BYTES: u64 = 1024 * 1024;
+pub const MAX_STATE_FILE_BYTES: u64 = 1024 * 1024;
 /// Timeout for requests to the agent's local HTTP listener.
 pub const HEALTHCHECK_TIMEOUT: Duration = Duration::from_secs(3);

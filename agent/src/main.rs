@@ -7,7 +7,7 @@ use anyhow::Context;
 use clap::{CommandFactory, Parser, Subcommand};
 use hyperverge_agent::config::{Config, DEFAULT_FILE};
 use hyperverge_agent::prober::RealProber;
-use hyperverge_agent::status::Report;
+use hyperverge_agent::status::StatusReport;
 use hyperverge_agent::{allow, app, doctor, enroll, limits, logging, rotate_key, server};
 use hyperverge_protocol::identity::fingerprint;
 use std::io::Write;
@@ -83,48 +83,48 @@ fn main() -> ExitCode {
 fn execute(arguments: Arguments) -> anyhow::Result<ExitCode> {
     let config = || Config::load(arguments.config.as_deref());
     match arguments.command {
-        Command::Run => config().map_err(Into::into).and_then(|it| run(&it)).map_err(|error| {
+        Command::Run => config().map_err(Into::into).and_then(|config| run(&config)).map_err(|error| {
             anyhow::anyhow!("{error:#}\n`hyperverge-agent doctor` checks each step of a start")
         }),
         Command::Allow { networks } => {
             allow::allow(&arguments.config.unwrap_or_else(|| DEFAULT_FILE.into()), &networks)?;
-            say("allowed from the next start on: systemctl restart hyperverge-agent");
+            print_line("allowed from the next start on: systemctl restart hyperverge-agent");
             Ok(ExitCode::SUCCESS)
         }
         Command::Enroll { token, once } => {
             let config = config()?;
             let _logging = logging::start(&config.log)?;
             if once && enroll::is_enrolled(&config)? {
-                say("this host is enrolled already");
+                print_line("this host is enrolled already");
                 return Ok(ExitCode::SUCCESS);
             }
             let token = if token == "-" { read_token()? } else { token };
-            let outcome = runtime(&config)?.block_on(enroll::enroll(&config, &token))?;
-            say(&format!("enrolled agent {} in region {}", outcome.agent_id, outcome.region));
+            let outcome = build_runtime(&config)?.block_on(enroll::enroll(&config, &token))?;
+            print_line(&format!("enrolled agent {} in region {}", outcome.agent_id, outcome.region));
             Ok(ExitCode::SUCCESS)
         }
         Command::RotateKey => {
             let config = config()?;
-            let key = runtime(&config)?.block_on(rotate_key::rotate_key(&config))?;
-            say(&format!("agent {} has the new key {}", key.agent_id, fingerprint(&key.signing)));
+            let key = build_runtime(&config)?.block_on(rotate_key::rotate_key(&config))?;
+            print_line(&format!("agent {} has the new key {}", key.agent_id, fingerprint(&key.signing_key)));
             Ok(ExitCode::SUCCESS)
         }
         Command::Doctor => {
             let config = config()?;
-            let findings = runtime(&config)?.block_on(doctor::examine(&config));
+            let findings = build_runtime(&config)?.block_on(doctor::diagnose(&config));
             for finding in &findings {
-                say(&format!("{:<4} {:<9} {}", finding.mark.as_str(), finding.layer, finding.says));
+                print_line(&format!("{:<4} {:<9} {}", finding.status.as_str(), finding.layer, finding.message));
             }
-            let all_good = findings.iter().all(|finding| finding.mark != doctor::Mark::Fail);
-            Ok(if all_good { ExitCode::SUCCESS } else { ExitCode::FAILURE })
+            let all_passed = findings.iter().all(|finding| finding.status != doctor::FindingStatus::Fail);
+            Ok(if all_passed { ExitCode::SUCCESS } else { ExitCode::FAILURE })
         }
         Command::CheckConfig => {
             RealProber::new(&config()?)?;
-            say("the configuration is good");
+            print_line("the configuration is good");
             Ok(ExitCode::SUCCESS)
         }
-        Command::Status { json } => status(&config()?, json),
-        Command::Healthcheck => request(&config()?, "/live").map(|_| ExitCode::SUCCESS),
+        Command::Status { json } => print_status(&config()?, json),
+        Command::Healthcheck => query_local_agent(&config()?, "/live").map(|_| ExitCode::SUCCESS),
         Command::Man { folder } => {
             clap_mangen::generate_to(Arguments::command(), folder)?;
             Ok(ExitCode::SUCCESS)
@@ -135,20 +135,20 @@ fn execute(arguments: Arguments) -> anyhow::Result<ExitCode> {
 fn run(config: &Config) -> anyhow::Result<ExitCode> {
     let _logging = logging::start(&config.log)?;
     let prober = Arc::new(RealProber::new(config)?);
-    runtime(config)?.block_on(async {
+    build_runtime(config)?.block_on(async {
         let stop = CancellationToken::new();
         // Handle SIGXFSZ, so that exceeding the file size limit fails the spool write instead of
         // killing the process.
-        let _size_limit = signal(SignalKind::from_raw(libc::SIGXFSZ))?;
+        let _sigxfsz_handler = signal(SignalKind::from_raw(libc::SIGXFSZ))?;
         let mut terminate = signal(SignalKind::terminate())?;
         let mut interrupt = signal(SignalKind::interrupt())?;
-        let asked = stop.clone();
+        let stop_on_signal = stop.clone();
         tokio::spawn(async move {
             tokio::select! {
                 _ = terminate.recv() => {}
                 _ = interrupt.recv() => {}
             }
-            asked.cancel();
+            stop_on_signal.cancel();
         });
         app::run(config, prober, stop).await
     })?;
@@ -157,7 +157,7 @@ fn run(config: &Config) -> anyhow::Result<ExitCode> {
 
 /// Builds a runtime with at most one worker per available CPU. On a single CPU, handing work
 /// between threads costs more than the checks themselves.
-fn runtime(config: &Config) -> anyhow::Result<Runtime> {
+fn build_runtime(config: &Config) -> anyhow::Result<Runtime> {
     let cpus = std::thread::available_parallelism().map_or(1, usize::from);
     let workers = cpus.min(config.runtime.workers as usize);
     let mut builder =
@@ -168,21 +168,21 @@ fn runtime(config: &Config) -> anyhow::Result<Runtime> {
     builder.enable_all().build().context("cannot start the runtime")
 }
 
-fn status(config: &Config, json: bool) -> anyhow::Result<ExitCode> {
-    let answer = request(config, "/status")?;
-    let report: Report = serde_json::from_str(&answer).context("the answer is no status")?;
-    say(&if json { answer } else { report.to_string() });
+fn print_status(config: &Config, json: bool) -> anyhow::Result<ExitCode> {
+    let body = query_local_agent(config, "/status")?;
+    let report: StatusReport = serde_json::from_str(&body).context("the answer is no status")?;
+    print_line(&if json { body } else { report.to_string() });
     Ok(if report.problems.is_empty() { ExitCode::SUCCESS } else { ExitCode::FAILURE })
 }
 
 /// Sends an HTTP request to the agent running on this host.
-fn request(config: &Config, path: &str) -> anyhow::Result<String> {
-    let address = server::address(config)?;
-    let answer = runtime(config)?.block_on(async {
+fn query_local_agent(config: &Config, path: &str) -> anyhow::Result<String> {
+    let address = server::local_address(config)?;
+    let result = build_runtime(config)?.block_on(async {
         tokio::time::timeout(limits::HEALTHCHECK_TIMEOUT, server::request(address, path)).await
     });
-    let answer = answer.map_err(|_| anyhow::anyhow!("{address} does not answer in time"))?;
-    answer.with_context(|| format!("no agent answers on {address}"))
+    let response = result.map_err(|_| anyhow::anyhow!("{address} does not answer in time"))?;
+    response.with_context(|| format!("no agent answers on {address}"))
 }
 
 fn read_token() -> anyhow::Result<String> {
@@ -192,6 +192,6 @@ fn read_token() -> anyhow::Result<String> {
 }
 
 /// Prints a line, ignoring errors such as a closed standard output.
-fn say(line: &str) {
-    let _closed = writeln!(std::io::stdout(), "{line}");
+fn print_line(line: &str) {
+    let _result = writeln!(std::io::stdout(), "{line}");
 }

@@ -19,7 +19,7 @@ use std::time::Duration;
 use strum::VariantArray;
 
 /// Histogram buckets for check and phase durations, in seconds.
-const PROBE_SECONDS: &[f64] =
+const DURATION_BUCKETS: &[f64] =
     &[0.001, 0.0025, 0.005, 0.01, 0.025, 0.05, 0.1, 0.25, 0.5, 1.0, 2.5, 5.0, 10.0, 30.0];
 
 /// Handles to all of the agent's metrics.
@@ -30,12 +30,12 @@ pub struct Metrics {
     pub probes_in_flight: IntGauge,
     /// Labelled by `reason`: `overload`, `suspend`, `stopped` or `spool_full`.
     pub missed_slots_total: IntCounterVec,
-    pub missed_slots_forgotten_total: IntCounter,
+    pub missed_slots_dropped_total: IntCounter,
     pub assignments: IntGauge,
     pub assignment_set_version: IntGauge,
-    pub assignment_sets_refused_total: IntCounter,
+    pub assignment_sets_rejected_total: IntCounter,
     /// Labelled by `result`: `taken` if accepted, otherwise the reason for rejection.
-    pub burst_orders_total: IntCounterVec,
+    pub confirmation_orders_total: IntCounterVec,
     pub link_up: IntGauge,
     pub link_connects_total: IntCounter,
     pub spool: SpoolMetrics,
@@ -59,15 +59,15 @@ const PHASES: [&str; 5] = ["resolve", "connect", "tls", "processing", "transfer"
 
 /// The `result` label for an accepted confirmation order. Most other values come from
 /// [`ConfirmationError`].
-pub const BURST_TAKEN: &str = "taken";
-pub const BURST_FORGED: &str = "forged";
+pub const CONFIRMATION_ACCEPTED: &str = "taken";
+pub const CONFIRMATION_FORGED: &str = "forged";
 
 /// The `kind` label for a dropped routine success.
-pub const FOLDED_SUCCESS: &str = "success";
+pub const DROPPED_SUCCESS: &str = "success";
 /// The `kind` label for a dropped result that was not a routine success.
-pub const FOLDED_FAILURE: &str = "failure";
+pub const DROPPED_FAILURE: &str = "failure";
 /// The `kind` label for a result that was dropped because too many rows were waiting for a batch.
-pub const FOLDED_WAITING: &str = "waiting";
+pub const DROPPED_BUFFER_FULL: &str = "waiting";
 
 /// Metrics for the on-disk result spool.
 #[derive(Debug)]
@@ -76,65 +76,65 @@ pub struct SpoolMetrics {
     pub batches_sealed_total: IntCounterVec,
     /// Labelled by `lane`.
     pub batches_acknowledged_total: IntCounterVec,
-    pub results_refused_total: IntCounter,
+    pub results_rejected_total: IntCounter,
     /// Labelled by `kind`: `success`, `failure` or `waiting`.
-    pub results_folded_total: IntCounterVec,
+    pub results_dropped_total: IntCounterVec,
     pub bytes: IntGauge,
     /// Number of unacknowledged batches, labelled by `lane`.
     pub batches: IntGaugeVec,
     pub corrupt_records_total: IntCounter,
 }
 
-fn add<C: Collector + Clone + 'static>(registry: &Registry, made: prometheus::Result<C>) -> C {
-    let metric = made.expect("names and labels are constants, checked by a test");
+fn register<C: Collector + Clone + 'static>(registry: &Registry, collector: prometheus::Result<C>) -> C {
+    let metric = collector.expect("names and labels are constants, checked by a test");
     registry.register(Box::new(metric.clone())).expect("a name stands once in the catalogue");
     metric
 }
 
 fn counter(registry: &Registry, name: &str, help: &str) -> IntCounter {
-    add(registry, IntCounter::new(name, help))
+    register(registry, IntCounter::new(name, help))
 }
 
 /// Registers a labelled counter, and initialises a series for each label value.
-fn counters(
+fn counter_vec(
     registry: &Registry,
     name: &str,
-    (label, words): (&str, &[&str]),
+    (label, values): (&str, &[&str]),
     help: &str,
 ) -> IntCounterVec {
-    let metric = add(registry, IntCounterVec::new(Opts::new(name, help), &[label]));
-    words.iter().for_each(|word| drop(metric.with_label_values(&[*word])));
+    let metric = register(registry, IntCounterVec::new(Opts::new(name, help), &[label]));
+    values.iter().for_each(|value| drop(metric.with_label_values(&[*value])));
     metric
 }
 
 fn gauge(registry: &Registry, name: &str, help: &str) -> IntGauge {
-    add(registry, IntGauge::new(name, help))
+    register(registry, IntGauge::new(name, help))
 }
 
-fn gauges(
+fn gauge_vec(
     registry: &Registry,
     name: &str,
-    (label, words): (&str, &[&str]),
+    (label, values): (&str, &[&str]),
     help: &str,
 ) -> IntGaugeVec {
-    let metric = add(registry, IntGaugeVec::new(Opts::new(name, help), &[label]));
-    words.iter().for_each(|word| drop(metric.with_label_values(&[*word])));
+    let metric = register(registry, IntGaugeVec::new(Opts::new(name, help), &[label]));
+    values.iter().for_each(|value| drop(metric.with_label_values(&[*value])));
     metric
 }
 
 /// Maps enum variants to their label values.
-fn words<E: Copy>(variants: &[E], word: impl Fn(E) -> &'static str) -> Vec<&'static str> {
-    variants.iter().map(|variant| word(*variant)).collect()
+fn label_values<E: Copy>(variants: &[E], to_label: impl Fn(E) -> &'static str) -> Vec<&'static str> {
+    variants.iter().map(|variant| to_label(*variant)).collect()
 }
 
-fn seconds(registry: &Registry, name: &str, help: &str) -> Histogram {
-    let options = HistogramOpts::new(name, help).buckets(PROBE_SECONDS.to_vec());
-    add(registry, Histogram::with_opts(options))
+fn duration_histogram(registry: &Registry, name: &str, help: &str) -> Histogram {
+    let options = HistogramOpts::new(name, help).buckets(DURATION_BUCKETS.to_vec());
+    register(registry, Histogram::with_opts(options))
 }
 
-fn seconds_by(registry: &Registry, name: &str, label: &str, help: &str) -> HistogramVec {
-    let options = HistogramOpts::new(name, help).buckets(PROBE_SECONDS.to_vec());
-    add(registry, HistogramVec::new(options, &[label]))
+fn duration_histogram_vec(registry: &Registry, name: &str, label: &str, help: &str) -> HistogramVec {
+    let options = HistogramOpts::new(name, help).buckets(DURATION_BUCKETS.to_vec());
+    register(registry, HistogramVec::new(options, &[label]))
 }
 
 impl Metrics {
@@ -142,18 +142,18 @@ impl Metrics {
     pub fn new() -> Self {
         let registry = Registry::new();
         let r = &registry;
-        let mut bursts = words(ConfirmationError::VARIANTS, ConfirmationError::as_str);
-        bursts.extend([BURST_TAKEN, BURST_FORGED]);
+        let mut confirmation_results = label_values(ConfirmationError::VARIANTS, ConfirmationError::as_str);
+        confirmation_results.extend([CONFIRMATION_ACCEPTED, CONFIRMATION_FORGED]);
         Self {
             checks: CheckMetrics::new(r),
             probes_in_flight: gauge(r, "agent_probes_in_flight", "Checks that run."),
-            missed_slots_total: counters(
+            missed_slots_total: counter_vec(
                 r,
                 "agent_missed_slots_total",
-                ("reason", &words(MissedReason::VARIANTS, MissedReason::as_str)),
+                ("reason", &label_values(MissedReason::VARIANTS, MissedReason::as_str)),
                 "Slots without a result.",
             ),
-            missed_slots_forgotten_total: counter(
+            missed_slots_dropped_total: counter(
                 r,
                 "agent_missed_slots_forgotten_total",
                 "Missed checks that are not reported, because too many reports wait.",
@@ -164,15 +164,15 @@ impl Metrics {
                 "agent_assignment_set_version",
                 "Version of the assignments in use; 0 without any.",
             ),
-            assignment_sets_refused_total: counter(
+            assignment_sets_rejected_total: counter(
                 r,
                 "agent_assignment_sets_refused_total",
                 "Assignment sets refused as forged, damaged or outdated.",
             ),
-            burst_orders_total: counters(
+            confirmation_orders_total: counter_vec(
                 r,
                 "agent_burst_orders_total",
-                ("result", &bursts),
+                ("result", &confirmation_results),
                 "Requests for confirmation checks, by result.",
             ),
             link_up: gauge(r, "agent_link_up", "1 while a session is established."),
@@ -187,13 +187,13 @@ impl Metrics {
     }
 
     /// Records the outcome and timings of a finished check.
-    pub fn observe(&self, observation: &Observation, took: Duration) {
-        self.checks.executed[outcome_place(observation.outcome)].inc();
-        self.checks.duration.observe(took.as_secs_f64());
+    pub fn observe(&self, observation: &Observation, elapsed: Duration) {
+        self.checks.executed[outcome_index(observation.outcome)].inc();
+        self.checks.duration.observe(elapsed.as_secs_f64());
 
         let phases = &observation.phases;
-        let took = [phases.resolve, phases.connect, phases.tls, phases.processing, phases.transfer];
-        for (histogram, phase) in self.checks.phases.iter().zip(took) {
+        let durations = [phases.resolve, phases.connect, phases.tls, phases.processing, phases.transfer];
+        for (histogram, phase) in self.checks.phases.iter().zip(durations) {
             if let Some(phase) = phase {
                 histogram.observe(phase.as_secs_f64());
             }
@@ -207,55 +207,55 @@ impl Metrics {
 }
 
 impl CheckMetrics {
-    fn new(r: &Registry) -> Self {
+    fn new(registry: &Registry) -> Self {
         let help = "Checks that ended, by outcome.";
-        let executed = counters(r, "monitor_checks_executed_total", ("outcome", &OUTCOMES), help);
+        let executed = counter_vec(registry, "monitor_checks_executed_total", ("outcome", &OUTCOMES), help);
         let help = "Phases of checks.";
-        let phases = seconds_by(r, "probe_http_duration_seconds", "phase", help);
+        let phases = duration_histogram_vec(registry, "probe_http_duration_seconds", "phase", help);
         Self {
             executed: OUTCOMES.map(|outcome| executed.with_label_values(&[outcome])),
-            duration: seconds(r, "probe_duration_seconds", "Whole checks."),
+            duration: duration_histogram(registry, "probe_duration_seconds", "Whole checks."),
             phases: PHASES.map(|phase| phases.with_label_values(&[phase])),
         }
     }
 }
 
 impl SpoolMetrics {
-    fn new(r: &Registry) -> Self {
-        let lanes = words(&Lane::ALL, Lane::as_str);
+    fn new(registry: &Registry) -> Self {
+        let lanes = label_values(&Lane::ALL, Lane::as_str);
         Self {
-            batches_sealed_total: counters(
-                r,
+            batches_sealed_total: counter_vec(
+                registry,
                 "agent_batches_sealed_total",
                 ("lane", &lanes),
                 "Batches made durable.",
             ),
-            batches_acknowledged_total: counters(
-                r,
+            batches_acknowledged_total: counter_vec(
+                registry,
                 "agent_batches_acknowledged_total",
                 ("lane", &lanes),
                 "Batches stored.",
             ),
-            results_refused_total: counter(
-                r,
+            results_rejected_total: counter(
+                registry,
                 "agent_results_refused_total",
                 "Rows refused at ingest.",
             ),
-            results_folded_total: counters(
-                r,
+            results_dropped_total: counter_vec(
+                registry,
                 "agent_results_folded_total",
-                ("kind", &[FOLDED_SUCCESS, FOLDED_FAILURE, FOLDED_WAITING]),
+                ("kind", &[DROPPED_SUCCESS, DROPPED_FAILURE, DROPPED_BUFFER_FULL]),
                 "Results replaced by counts to stay within the spool's limits.",
             ),
-            bytes: gauge(r, "agent_spool_bytes", "Bytes of the spool's segment files."),
-            batches: gauges(
-                r,
+            bytes: gauge(registry, "agent_spool_bytes", "Bytes of the spool's segment files."),
+            batches: gauge_vec(
+                registry,
                 "agent_spool_batches",
                 ("lane", &lanes),
                 "Batches that wait, by lane.",
             ),
             corrupt_records_total: counter(
-                r,
+                registry,
                 "agent_spool_corrupt_records_total",
                 "Damaged spool records.",
             ),
@@ -270,7 +270,7 @@ impl Default for Metrics {
 }
 
 /// Returns the index of `outcome` in [`OUTCOMES`].
-fn outcome_place(outcome: Outcome) -> usize {
+fn outcome_index(outcome: Outcome) -> usize {
     match outcome {
         Outcome::Ok => 0,
         Outcome::Degraded => 1,
@@ -285,10 +285,10 @@ mod tests {
     use super::*;
 
     #[test]
-    fn a_check_is_counted() {
+    fn observe_updates_counter_and_histogram() {
         let metrics = Metrics::new();
-        let seen = Observation::new(Outcome::Ok, None, "");
-        metrics.observe(&seen, Duration::from_millis(3));
+        let observation = Observation::new(Outcome::Ok, None, "");
+        metrics.observe(&observation, Duration::from_millis(3));
         let text = metrics.render();
         assert!(text.contains("monitor_checks_executed_total{outcome=\"ok\"} 1"), "{text}");
         assert!(text.contains("probe_duration_seconds_count 1"), "{text}");
@@ -301,10 +301,10 @@ mod tests {
         let metrics = Metrics::new();
         let text = metrics.render();
         for line in include_str!("../../testing/scenarios/released/agent-metrics.txt").lines() {
-            let words: Vec<_> = line.split(' ').collect();
-            let (name, kind) = (words[0], words[1]);
+            let fields: Vec<_> = line.split(' ').collect();
+            let (name, kind) = (fields[0], fields[1]);
             assert!(text.contains(&format!("# TYPE {name} {kind}\n")), "{line} is gone");
-            let Some(label) = words.get(2) else { continue };
+            let Some(label) = fields.get(2) else { continue };
             let samples = [format!("\n{name}{{{label}="), format!("\n{name}_bucket{{{label}=")];
             assert!(samples.iter().any(|sample| text.contains(sample)), "{line} lost its label");
         }

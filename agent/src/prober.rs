@@ -1,7 +1,7 @@
 //! Implements the runner's `Prober` trait using `crate::probe`.
 
 use crate::config::{Config, ConfigError};
-use crate::probe::{CheckId, Prepared, ProbeContext, ProbeSettings, ProbeSetupError, trace};
+use crate::probe::{CheckId, PreparedMonitor, ProbeContext, ProbeSettings, ProbeSetupError, trace};
 use crate::runner::Prober;
 use hyperverge_protocol::monitor::MonitorSpec;
 use hyperverge_protocol::outcome::Observation;
@@ -42,21 +42,21 @@ impl RealProber {
 }
 
 impl Prober for RealProber {
-    type Prepared = Prepared;
+    type Prepared = PreparedMonitor;
 
-    fn prepare(&self, spec: &MonitorSpec) -> Prepared {
-        Prepared::new(&self.context, spec)
+    fn prepare(&self, spec: &MonitorSpec) -> PreparedMonitor {
+        PreparedMonitor::new(&self.context, spec)
     }
 
-    fn handle_offset(&self, offset_us: i64) {
-        self.context.set_time(offset_us);
+    fn set_clock_offset(&self, offset_us: i64) {
+        self.context.set_clock_offset(offset_us);
     }
 
-    fn previewing(&self) -> Option<Self> {
-        Some(Self { context: self.context.previewing() })
+    fn with_previews(&self) -> Option<Self> {
+        Some(Self { context: self.context.with_preview() })
     }
 
-    async fn run(&self, prepared: &Prepared, check: CheckId<'_>) -> Observation {
+    async fn run(&self, prepared: &PreparedMonitor, check: CheckId<'_>) -> Observation {
         prepared.run(&self.context, &check).await
     }
 

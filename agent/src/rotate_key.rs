@@ -6,7 +6,7 @@
 
 use crate::config::Config;
 use crate::key::AgentKey;
-use crate::link::ask::{ask, with_remedy};
+use crate::link::ask::{send_request, describe_rejection};
 use crate::link::connect::Connector;
 use crate::{clock, identity};
 use anyhow::{Context, bail, ensure};
@@ -19,40 +19,40 @@ use std::os::unix::fs::MetadataExt;
 /// Replaces the agent's key and returns the new key.
 pub async fn rotate_key(config: &Config) -> anyhow::Result<AgentKey> {
     let state_dir = &config.state_dir;
-    let (key, enrolled) = identity::load(state_dir)?.context(identity::NOT_ENROLLED)?;
+    let (key, enrollment) = identity::load(state_dir)?.context(identity::NOT_ENROLLED)?;
     ensure!(
         state_dir.metadata()?.uid() == rustix::process::geteuid().as_raw(),
         "run this as the owner of {}, or the agent cannot read its new key",
         state_dir.display()
     );
 
-    let routes = enrolled.addresses.routes(key.agent_id, config.link.transport);
-    let request = async |key: AgentKey, body: Body| {
-        let connector = Connector::new(config, key, &enrolled);
+    let routes = enrollment.addresses.routes(key.agent_id, config.link.transport);
+    let send_request = async |key: AgentKey, body: Body| {
+        let connector = Connector::new(config, key, &enrollment);
         let link = connector.connect(routes.attempts(clock::boot_ms()), None).await;
-        match ask(link.context("the control plane cannot be reached")?, body).await? {
+        match send_request(link.context("the control plane cannot be reached")?, body).await? {
             Ok(_) => Ok(()),
-            Err(refusal) if refusal.code() == RefusalCode::Malformed => {
+            Err(rejection) if rejection.code() == RefusalCode::Malformed => {
                 bail!("the control plane is too old to change an agent's key")
             }
-            Err(refusal) => bail!(with_remedy(refusal.code(), &refusal.message)),
+            Err(rejection) => bail!(describe_rejection(rejection.code(), &rejection.message)),
         }
     };
 
-    let next = key.next(state_dir)?;
-    request(key, announcement(&next)).await.context("the key is not changed")?;
-    AgentKey::use_next(state_dir)?;
-    let used = request(next.clone(), Body::Standing(StandingRequest::default())).await;
-    used.context("the new key is in place; the old one works until the agent connects again")?;
-    Ok(next)
+    let new_key = key.load_or_create_next(state_dir)?;
+    send_request(key, key_announcement(&new_key)).await.context("the key is not changed")?;
+    AgentKey::promote_next(state_dir)?;
+    let activation = send_request(new_key.clone(), Body::Standing(StandingRequest::default())).await;
+    activation.context("the new key is in place; the old one works until the agent connects again")?;
+    Ok(new_key)
 }
 
 /// Builds the message that announces `new_key`. It is signed with that key, so that an agent can't
 /// claim another host's key.
-fn announcement(next: &AgentKey) -> Body {
+fn key_announcement(new_key: &AgentKey) -> Body {
     let statement = NextKey {
-        agent_id: Bytes::copy_from_slice(next.agent_id.as_bytes()),
-        public_key: Bytes::copy_from_slice(next.signing.verifying_key().as_bytes()),
+        agent_id: Bytes::copy_from_slice(new_key.agent_id.as_bytes()),
+        public_key: Bytes::copy_from_slice(new_key.signing_key.verifying_key().as_bytes()),
     };
-    Body::NextKey(envelope::seal(Purpose::NextKey, statement.encode_to_vec().into(), &next.signing))
+    Body::NextKey(envelope::seal(Purpose::NextKey, statement.encode_to_vec().into(), &new_key.signing_key))
 }

@@ -6,8 +6,8 @@
 //!
 //! Checks run through the [`Prober`] trait, so that tests can replace `crate::probe` with a fake.
 
-use crate::clock::Moment;
-use crate::engine::turn::Waiting;
+use crate::clock::ClockReading;
+use crate::engine::turn::SpawnGuard;
 use crate::limits;
 use crate::metrics::Metrics;
 use crate::probe::CheckId;
@@ -34,12 +34,12 @@ pub trait Prober: Send + Sync + 'static {
     fn prepare(&self, spec: &MonitorSpec) -> Self::Prepared;
 
     /// Sets the clock offset, which is control plane time minus boot time, in microseconds.
-    fn handle_offset(&self, offset_us: i64) {
+    fn set_clock_offset(&self, offset_us: i64) {
         let _ = offset_us;
     }
 
     /// Returns a copy of this prober whose observations include response previews, if supported.
-    fn previewing(&self) -> Option<Self>
+    fn with_previews(&self) -> Option<Self>
     where
         Self: Sized,
     {
@@ -88,12 +88,12 @@ impl<P> Check<P> {
 
 /// The result of a completed check.
 #[derive(Debug)]
-pub struct Finished {
+pub struct CompletedCheck {
     pub ticket: Ticket,
     pub outcome: Outcome,
     pub row: ResultRow,
     /// Encoded size of the row.
-    pub bytes: usize,
+    pub encoded_len: usize,
     pub undated: bool,
 }
 
@@ -101,13 +101,13 @@ pub struct Finished {
 #[derive(Debug)]
 pub struct Runner<P: Prober> {
     prober: Arc<P>,
-    results: mpsc::Sender<Finished>,
+    results: mpsc::Sender<CompletedCheck>,
     metrics: Arc<Metrics>,
 }
 
 impl<P: Prober> Runner<P> {
     /// Creates a runner that sends completed checks to `results`.
-    pub fn new(prober: Arc<P>, results: mpsc::Sender<Finished>, metrics: Arc<Metrics>) -> Self {
+    pub fn new(prober: Arc<P>, results: mpsc::Sender<CompletedCheck>, metrics: Arc<Metrics>) -> Self {
         Self { prober, results, metrics }
     }
 
@@ -119,70 +119,70 @@ impl<P: Prober> Runner<P> {
         &self,
         due: DueCheck<Arc<Check<P::Prepared>>>,
         offset_us: Option<i64>,
-        waiting: Waiting,
+        queue_timer: SpawnGuard,
     ) {
         let prober = self.prober.clone();
         let results = self.results.clone();
         let metrics = self.metrics.clone();
         tokio::spawn(async move {
-            let began = Moment::now();
-            waiting.end(began.monotonic);
-            let seen = check(&*prober, &due.check, due.slot, due.confirmation).await;
-            let ended = Moment::now();
-            let outcome = seen.outcome;
-            metrics.observe(&seen, ended.monotonic.saturating_duration_since(began.monotonic));
+            let started = ClockReading::now();
+            queue_timer.mark_polled(started.monotonic);
+            let observation = run_check(&*prober, &due.check, due.slot, due.confirmation).await;
+            let ended = ClockReading::now();
+            let outcome = observation.outcome;
+            metrics.observe(&observation, ended.monotonic.saturating_duration_since(started.monotonic));
 
             // Reserve channel capacity before building the row, because holding a row would triple
             // the size of a waiting task. The channel only closes on shutdown, when the engine has
             // already reported the slot as missed.
-            let Ok(place) = results.reserve().await else { return };
-            let dated = |moment: Moment| moment.boot_us.saturating_add(offset_us.unwrap_or(0));
+            let Ok(permit) = results.reserve().await else { return };
+            let to_timestamp = |moment: ClockReading| moment.boot_us.saturating_add(offset_us.unwrap_or(0));
             let timing = Timing {
                 monitor: due.monitor,
                 revision: due.revision,
                 slot: due.slot,
                 due_us: due.due_ms.saturating_mul(1_000),
-                burst: due.confirmation,
-                started_us: dated(began),
-                ended_us: dated(ended),
+                confirmation: due.confirmation,
+                started_us: to_timestamp(started),
+                ended_us: to_timestamp(ended),
             };
 
-            let row = rows::row(timing, seen, due.check.trace_seed());
-            let bytes = row.encoded_len();
+            let row = rows::build_row(timing, observation, due.check.trace_seed());
+            let encoded_len = row.encoded_len();
             let undated = offset_us.is_none();
-            place.send(Finished { ticket: due.ticket, outcome, row, bytes, undated });
+            permit.send(CompletedCheck { ticket: due.ticket, outcome, row, encoded_len, undated });
         });
     }
 }
 
 /// Runs one check, cancelling it if it exceeds its timeout plus a grace period.
-pub(crate) async fn check<P: Prober>(
+pub(crate) async fn run_check<P: Prober>(
     prober: &P,
     check: &Check<P::Prepared>,
     slot: i64,
-    burst: Option<ConfirmationCheck>,
+    confirmation: Option<ConfirmationCheck>,
 ) -> Observation {
     let (name, region, timeout, prepared) = match check {
         Check::Ready { name, region, timeout, prepared, .. } => (name, region, *timeout, prepared),
-        Check::Unsupported(rule) => {
+        Check::Unsupported(message) => {
             return Observation::new(
                 Outcome::Unsupported,
                 Some(Reason::UnsupportedSpec),
-                rule.clone(),
+                message.clone(),
             );
         }
     };
 
     let trace = check.trace_seed().map(|seed| {
-        let (id, index) = burst.map(|burst| (burst.id, burst.index)).unwrap_or_default();
+        let (id, index) = confirmation.map(|confirmation| (confirmation.id, confirmation.index)).unwrap_or_default();
         seed.context_for_check(slot, id, index.into())
     });
     let id = CheckId { monitor_name: name, region, slot, trace };
     let run = AssertUnwindSafe(prober.run(prepared, id)).catch_unwind();
-    let fault = |says| Observation::new(Outcome::Unsupported, Some(Reason::AgentFault), says);
-    match tokio::time::timeout(timeout + limits::PROBE_OVERTIME, run).await {
-        Ok(Ok(seen)) => seen,
-        Ok(Err(_)) => fault("the probe crashed"),
-        Err(_) => fault("the probe did not end by its timeout"),
+    let agent_error = |message| Observation::new(Outcome::Unsupported, Some(Reason::AgentFault), message);
+    match tokio::time::timeout(timeout + limits::MAX_PROBE_OVERRUN, run).await {
+        Ok(Ok(observation)) => observation,
+        Ok(Err(_)) => agent_error("the probe crashed"),
+        Err(_) => agent_error("the probe did not end by its timeout"),
     }
 }

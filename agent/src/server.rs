@@ -11,7 +11,7 @@
 
 use crate::config::Config;
 use crate::metrics::Metrics;
-use crate::status::{Report, Status};
+use crate::status::{StatusReport, Status};
 use crate::{clock, durable, limits};
 use anyhow::Context;
 use axum::Router;
@@ -30,7 +30,7 @@ use tokio_util::sync::CancellationToken;
 const PORT_FILE: &str = "port";
 
 #[derive(Clone)]
-struct Shared {
+struct ServerState {
     status: Arc<Status>,
     metrics: Arc<Metrics>,
 }
@@ -43,21 +43,21 @@ pub async fn serve(
     stop: CancellationToken,
 ) -> io::Result<()> {
     let router = Router::new()
-        .route("/health", get(live))
-        .route("/live", get(live))
-        .route("/ready", get(ready))
-        .route("/status", get(report))
-        .route("/metrics", get(exposition))
-        .with_state(Shared { status, metrics });
+        .route("/health", get(get_liveness))
+        .route("/live", get(get_liveness))
+        .route("/ready", get(get_readiness))
+        .route("/status", get(get_status))
+        .route("/metrics", get(get_metrics))
+        .with_state(ServerState { status, metrics });
     axum::serve(listener, router).with_graceful_shutdown(stop.cancelled_owned()).await
 }
 
-async fn live() -> Json<serde_json::Value> {
+async fn get_liveness() -> Json<serde_json::Value> {
     Json(json!({ "status": "ok", "version": env!("CARGO_PKG_VERSION") }))
 }
 
-async fn ready(State(shared): State<Shared>) -> Response {
-    let reasons = shared.status.not_ready(clock::boot_ms());
+async fn get_readiness(State(state): State<ServerState>) -> Response {
+    let reasons = state.status.readiness_problems(clock::boot_ms());
     if reasons.is_empty() {
         return Json(json!({ "status": "ready" })).into_response();
     }
@@ -65,38 +65,38 @@ async fn ready(State(shared): State<Shared>) -> Response {
     (StatusCode::SERVICE_UNAVAILABLE, body).into_response()
 }
 
-async fn report(State(shared): State<Shared>) -> Json<Report> {
-    Json(shared.status.report(clock::boot_ms()))
+async fn get_status(State(state): State<ServerState>) -> Json<StatusReport> {
+    Json(state.status.report(clock::boot_ms()))
 }
 
-async fn exposition(State(shared): State<Shared>) -> Response {
-    let kind = [(header::CONTENT_TYPE, "text/plain; version=0.0.4")];
-    (kind, shared.metrics.render()).into_response()
+async fn get_metrics(State(state): State<ServerState>) -> Response {
+    let headers = [(header::CONTENT_TYPE, "text/plain; version=0.0.4")];
+    (headers, state.metrics.render()).into_response()
 }
 
 /// Binds the listener. An ephemeral port is saved to a file for the `status` and `healthcheck`
 /// commands.
 pub async fn bind(config: &Config) -> anyhow::Result<TcpListener> {
-    let wanted = config.listen()?;
-    let listener = TcpListener::bind(wanted).await;
-    let listener = listener.with_context(|| format!("cannot listen on {wanted}"))?;
-    if wanted.port() == 0 {
+    let listen_address = config.listen_addr()?;
+    let listener = TcpListener::bind(listen_address).await;
+    let listener = listener.with_context(|| format!("cannot listen on {listen_address}"))?;
+    if listen_address.port() == 0 {
         let port = listener.local_addr()?.port().to_string();
         // Ignore errors, so that a full disk doesn't prevent the agent from starting.
-        let _unknown = durable::replace(&config.state_dir.join(PORT_FILE), port.as_bytes());
+        let _result = durable::replace(&config.state_dir.join(PORT_FILE), port.as_bytes());
     }
     Ok(listener)
 }
 
 /// Returns the address at which the agent's server can be reached from the same host.
-pub fn address(config: &Config) -> anyhow::Result<SocketAddr> {
-    let mut address = config.listen()?;
+pub fn local_address(config: &Config) -> anyhow::Result<SocketAddr> {
+    let mut address = config.listen_addr()?;
     if address.ip().is_unspecified() {
         address.set_ip(std::net::Ipv4Addr::LOCALHOST.into());
     }
     if address.port() == 0 {
-        let stored = std::fs::read_to_string(config.state_dir.join(PORT_FILE));
-        address.set_port(stored.context("the agent has not been started")?.parse()?);
+        let saved_port = std::fs::read_to_string(config.state_dir.join(PORT_FILE));
+        address.set_port(saved_port.context("the agent has not been started")?.parse()?);
     }
     Ok(address)
 }
@@ -107,9 +107,9 @@ pub async fn request(address: SocketAddr, path: &str) -> io::Result<String> {
     let request = format!("GET {path} HTTP/1.1\r\nHost: {address}\r\nConnection: close\r\n\r\n");
     stream.write_all(request.as_bytes()).await?;
 
-    let mut answer = String::new();
-    stream.take(limits::SMALL_FILE_BYTES).read_to_string(&mut answer).await?;
-    match answer.split_once("\r\n\r\n") {
+    let mut response = String::new();
+    stream.take(limits::MAX_STATE_FILE_BYTES).read_to_string(&mut response).await?;
+    match response.split_once("\r\n\r\n") {
         Some((head, body)) if head.starts_with("HTTP/1.1 200") => Ok(body.to_owned()),
         _ => Err(io::Error::other("another program or an older agent answers")),
     }
@@ -124,13 +124,13 @@ mod tests {
         let mut stream = TcpStream::connect(address).await.expect("listens");
         let request = format!("GET {path} HTTP/1.1\r\nHost: x\r\nConnection: close\r\n\r\n");
         stream.write_all(request.as_bytes()).await.expect("sent");
-        let mut text = String::new();
-        stream.read_to_string(&mut text).await.expect("answered");
-        text
+        let mut response = String::new();
+        stream.read_to_string(&mut response).await.expect("answered");
+        response
     }
 
     #[tokio::test]
-    async fn readiness_says_what_is_missing() {
+    async fn ready_endpoint_reports_missing_assignments() {
         let listener = TcpListener::bind("127.0.0.1:0").await.expect("a port");
         let address = listener.local_addr().expect("bound");
         let status = Arc::new(Status::default());
@@ -140,8 +140,8 @@ mod tests {
         let server = tokio::spawn(serve(listener, status.clone(), metrics, stop.clone()));
 
         assert!(request(address, "/live").await.expect("answers").contains("ok"));
-        let waiting = get(address, "/ready").await;
-        assert!(waiting.starts_with("HTTP/1.1 503") && waiting.contains("no assignment set"));
+        let response = get(address, "/ready").await;
+        assert!(response.starts_with("HTTP/1.1 503") && response.contains("no assignment set"));
 
         status.set_version.store(3, Relaxed);
         status.set_expires_boot_ms.store(i64::MAX, Relaxed);

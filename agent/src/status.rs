@@ -6,7 +6,7 @@ use std::sync::atomic::{AtomicBool, AtomicI64, AtomicU32, AtomicU64, Ordering::R
 use std::sync::{Mutex, MutexGuard, PoisonError};
 
 /// Time in milliseconds after which unacknowledged results are reported as a problem.
-const OVERDUE_MS: i64 = 60_000;
+const ACK_OVERDUE_MS: i64 = 60_000;
 
 /// The agent's shared status. Each component updates its own fields.
 #[derive(Debug, Default)]
@@ -16,7 +16,7 @@ pub struct Status {
     /// When the assignment set expires, in milliseconds on the boot clock.
     pub set_expires_boot_ms: AtomicI64,
     /// Number of monitors in the assignment set.
-    pub monitors: AtomicU64,
+    pub monitor_count: AtomicU64,
     /// Whether the last attempt to write to the spool dropped any results.
     pub spool_failing: AtomicBool,
     pub probes_in_flight: AtomicU32,
@@ -31,26 +31,26 @@ pub struct LinkState {
     /// The route and start time of the current session, if connected.
     pub session: Option<(Route, i64)>,
     /// The error that ended the last connection attempt or session.
-    pub error: Option<String>,
+    pub last_error: Option<String>,
     /// Whether `last_error` means that the control plane rejected this agent.
     pub is_rejected: bool,
-    pub acknowledged_ms: Option<i64>,
+    pub last_ack_ms: Option<i64>,
     pub waiting_batches: usize,
 }
 
 impl LinkState {
     /// Records that a session has been established.
-    pub fn establish(&mut self, route: Route, region: String, boot_ms: i64) {
+    pub fn mark_connected(&mut self, route: Route, region: String, boot_ms: i64) {
         self.session = Some((route, boot_ms));
         self.region = region;
-        self.error = None;
+        self.last_error = None;
         self.is_rejected = false;
     }
 }
 
 /// The response body of `/status`.
 #[derive(Debug, Clone, Serialize, Deserialize)]
-pub struct Report {
+pub struct StatusReport {
     pub agent: String,
     pub region: String,
     pub version: String,
@@ -71,7 +71,7 @@ impl Status {
     }
 
     /// Returns a description of each problem that prevents the agent from running checks.
-    pub fn not_ready(&self, boot_ms: i64) -> Vec<&'static str> {
+    pub fn readiness_problems(&self, boot_ms: i64) -> Vec<&'static str> {
         let (link, mut reasons) = (self.link(), Vec::new());
         if link.is_rejected {
             reasons.push("the control plane refuses this agent");
@@ -89,14 +89,14 @@ impl Status {
 
     /// Builds a user-facing report, including any problems that prevent results from being
     /// delivered.
-    pub fn report(&self, boot_ms: i64) -> Report {
+    pub fn report(&self, boot_ms: i64) -> StatusReport {
         let link = self.link().clone();
         let mut problems = Vec::new();
         match &link.session {
-            None => problems.push(link.error.clone().unwrap_or_else(|| "connecting".to_owned())),
-            Some((_, since_ms)) => {
-                let last_ms = link.acknowledged_ms.unwrap_or_default().max(*since_ms);
-                if link.waiting_batches > 0 && boot_ms - last_ms > OVERDUE_MS {
+            None => problems.push(link.last_error.clone().unwrap_or_else(|| "connecting".to_owned())),
+            Some((_, connected_ms)) => {
+                let last_progress_ms = link.last_ack_ms.unwrap_or_default().max(*connected_ms);
+                if link.waiting_batches > 0 && boot_ms - last_progress_ms > ACK_OVERDUE_MS {
                     problems.push("the control plane stores no results; see its log".to_owned());
                 }
             }
@@ -105,18 +105,18 @@ impl Status {
             problems.push("results are dropped; check the space of state_dir".to_owned());
         }
         if problems.is_empty() {
-            problems.extend(self.not_ready(boot_ms).into_iter().map(str::to_owned));
+            problems.extend(self.readiness_problems(boot_ms).into_iter().map(str::to_owned));
         }
 
         let route = link.session.as_ref().map(|(route, _)| route);
         let transport = |route: &Route| if route.is_websocket() { "websocket" } else { "quic" };
-        Report {
+        StatusReport {
             version: env!("CARGO_PKG_VERSION").to_owned(),
             transport: route.map(|route| transport(route).to_owned()),
             address: route.map(|route| route.address().to_owned()),
-            monitors: self.monitors.load(Relaxed),
+            monitors: self.monitor_count.load(Relaxed),
             waiting_batches: link.waiting_batches,
-            acknowledged_seconds_ago: link.acknowledged_ms.map(|at| (boot_ms - at) / 1_000),
+            acknowledged_seconds_ago: link.last_ack_ms.map(|ack_ms| (boot_ms - ack_ms) / 1_000),
             problems,
             agent: link.agent,
             region: link.region,
@@ -124,7 +124,7 @@ impl Status {
     }
 }
 
-impl std::fmt::Display for Report {
+impl std::fmt::Display for StatusReport {
     fn fmt(&self, f: &mut std::fmt::Formatter<'_>) -> std::fmt::Result {
         writeln!(f, "agent     {}\nregion    {}", self.agent, self.region)?;
         writeln!(f, "version   {}", self.version)?;

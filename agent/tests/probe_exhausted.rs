@@ -11,7 +11,7 @@ use rustix::process::{Resource, Rlimit, setrlimit};
 use std::fs::File;
 
 #[tokio::test]
-async fn no_descriptor_left_is_the_agents_fault() {
+async fn descriptor_exhaustion_reports_agent_fault() {
     let listener = std::net::TcpListener::bind("127.0.0.1:0").expect("a free port");
     let target = format!("http://{}/", listener.local_addr().expect("its address"));
     let egress = EgressPolicy { allow: vec!["127.0.0.0/8".parse().expect("a network")] };
@@ -22,13 +22,13 @@ async fn no_descriptor_left_is_the_agents_fault() {
     let check = CheckId { monitor_name: "shop", region: "eu", slot: 1, trace: None };
 
     setrlimit(Resource::Nofile, Rlimit { current: Some(64), maximum: Some(64) }).expect("a limit");
-    let mut held = Vec::new();
+    let mut open_files = Vec::new();
     while let Ok(file) = File::open("/dev/null") {
-        held.push(file);
+        open_files.push(file);
     }
 
-    let seen = probe::run(&context, &spec, &check).await;
-    drop(held);
-    assert_eq!((seen.outcome, seen.reason), (Outcome::Unsupported, Some(Reason::AgentFault)));
-    assert!(seen.message.contains("file descriptor"), "{}", seen.message);
+    let observation = probe::run(&context, &spec, &check).await;
+    drop(open_files);
+    assert_eq!((observation.outcome, observation.reason), (Outcome::Unsupported, Some(Reason::AgentFault)));
+    assert!(observation.message.contains("file descriptor"), "{}", observation.message);
 }

@@ -11,7 +11,7 @@ pub mod store;
 #[cfg(test)]
 mod tests;
 
-use crate::limits::TIME_MS;
+use crate::limits::MAX_TIMESTAMP_MS;
 use bytes::Bytes;
 use ed25519_dalek::VerifyingKey;
 use hyperverge_agent_core::schedule::ConfirmationRound;
@@ -31,7 +31,7 @@ pub use order::{OrderError, Trial};
 
 /// The reason that an assignment set was rejected.
 #[derive(Debug, Clone, PartialEq, Eq, thiserror::Error)]
-pub enum SetError {
+pub enum AssignmentSetError {
     #[error("the set's manifest carries no envelope")]
     NoEnvelope,
     #[error("the set's signature is invalid: {0}")]
@@ -39,7 +39,7 @@ pub enum SetError {
     #[error("the set's manifest or a part does not decode")]
     Malformed,
     #[error("the set is for another agent")]
-    OtherAgent,
+    WrongAgent,
     #[error("set version {offered} is not higher than the current version {held}")]
     Rollback { offered: u64, held: u64 },
     #[error("the set has {parts} parts, more than the limit of {MAX_SET_PARTS}")]
@@ -47,14 +47,14 @@ pub enum SetError {
     #[error("part {index} is larger than {MAX_SET_PART_BYTES} bytes")]
     PartTooLarge { index: u32 },
     #[error("part {index} does not have the hash its manifest names")]
-    PartHash { index: u32 },
+    PartHashMismatch { index: u32 },
     #[error("part {index} of version {version} belongs to no pending manifest")]
-    StrayPart { version: u64, index: u32 },
+    UnexpectedPart { version: u64, index: u32 },
 }
 
 /// One monitor from a verified assignment set.
 #[derive(Debug, Clone, PartialEq)]
-pub struct HeldAssignment {
+pub struct VerifiedAssignment {
     pub monitor: Uuid,
     pub revision: u64,
     pub anchor_ms: i64,
@@ -68,9 +68,9 @@ pub struct HeldAssignment {
     pub traceparent: bool,
 }
 
-impl HeldAssignment {
+impl VerifiedAssignment {
     /// Parses the monitor spec. Fails if this version of the agent doesn't support it.
-    pub fn spec(&self) -> Result<MonitorSpec, String> {
+    pub fn parse_spec(&self) -> Result<MonitorSpec, String> {
         MonitorSpec::from_json(&self.spec_json).map_err(|problems| {
             problems.first().map_or_else(|| "not readable".to_owned(), ToString::to_string)
         })
@@ -79,19 +79,19 @@ impl HeldAssignment {
 
 /// An assignment set whose signature and hashes have been verified.
 #[derive(Debug, Clone, PartialEq)]
-pub struct HeldSet {
+pub struct VerifiedSet {
     pub version: u64,
     /// When the set was issued, in control plane time.
     pub issued_ms: i64,
     pub lifetime_ms: u64,
     pub region: String,
-    pub assignments: Vec<HeldAssignment>,
+    pub assignments: Vec<VerifiedAssignment>,
 }
 
 /// A verified set, along with the original signed messages for saving to disk.
 #[derive(Debug)]
-pub struct Complete {
-    pub set: HeldSet,
+pub struct AssembledSet {
+    pub set: VerifiedSet,
     pub manifest: SetManifest,
     pub parts: Vec<SetPart>,
     /// The assignment keys to trust from now on, if the set includes any.
@@ -104,12 +104,12 @@ pub struct Assembler {
     keys: Vec<VerifyingKey>,
     agent_id: AgentId,
     /// Only sets with a higher version than this are accepted.
-    held: u64,
-    pending: Option<Pending>,
+    current_version: u64,
+    pending: Option<PartialSet>,
 }
 
 #[derive(Debug)]
-struct Pending {
+struct PartialSet {
     manifest: SetManifest,
     set: AssignmentSet,
     parts: Vec<Option<Bytes>>,
@@ -118,107 +118,107 @@ struct Pending {
 impl Assembler {
     /// Creates an assembler that accepts sets signed for `agent_id` by any of `keys`, if they are
     /// newer than `current_version`.
-    pub fn new(keys: Vec<VerifyingKey>, agent_id: AgentId, held: u64) -> Self {
-        Self { keys, agent_id, held, pending: None }
+    pub fn new(keys: Vec<VerifyingKey>, agent_id: AgentId, current_version: u64) -> Self {
+        Self { keys, agent_id, current_version, pending: None }
     }
 
     /// Replaces the keys that may sign sets and orders.
-    pub fn trust(&mut self, keys: Vec<VerifyingKey>) {
+    pub fn set_trusted_keys(&mut self, keys: Vec<VerifyingKey>) {
         self.keys = keys;
     }
 
     /// Returns the version of the current set, or 0 if there is none.
-    pub fn held(&self) -> u64 {
-        self.held
+    pub fn current_version(&self) -> u64 {
+        self.current_version
     }
 
     /// Raises the current version to `version`. Never lowers it.
-    pub fn handle_held(&mut self, version: u64) {
-        self.held = self.held.max(version);
+    pub fn advance_version(&mut self, version: u64) {
+        self.current_version = self.current_version.max(version);
     }
 
     /// Verifies a manifest and starts assembling its set. Returns `Ok(None)` if parts are still
     /// missing.
-    pub fn handle_manifest(&mut self, manifest: SetManifest) -> Result<Option<Complete>, SetError> {
-        let envelope = manifest.envelope.as_ref().ok_or(SetError::NoEnvelope)?;
+    pub fn handle_manifest(&mut self, manifest: SetManifest) -> Result<Option<AssembledSet>, AssignmentSetError> {
+        let envelope = manifest.envelope.as_ref().ok_or(AssignmentSetError::NoEnvelope)?;
         let set = self.verify(envelope)?;
         let parts = vec![None; set.part_hashes.len()];
-        self.pending = Some(Pending { manifest, set, parts });
-        self.complete()
+        self.pending = Some(PartialSet { manifest, set, parts });
+        self.try_finish()
     }
 
     /// Verifies an order for confirmation checks.
-    pub fn open_burst(&self, envelope: &Envelope) -> Result<ConfirmationRound, OrderError> {
-        order::open_burst(envelope, &self.keys, &self.agent_id)
+    pub fn verify_confirmation(&self, envelope: &Envelope) -> Result<ConfirmationRound, OrderError> {
+        order::verify_confirmation(envelope, &self.keys, &self.agent_id)
     }
 
     /// Verifies an order for a test run of an unsaved monitor.
-    pub fn open_trial(&self, envelope: &Envelope) -> Result<Trial, OrderError> {
-        order::open_trial(envelope, &self.keys, &self.agent_id)
+    pub fn verify_trial(&self, envelope: &Envelope) -> Result<Trial, OrderError> {
+        order::verify_trial(envelope, &self.keys, &self.agent_id)
     }
 
     /// Verifies an order for a traceroute.
-    pub fn open_trace(&self, envelope: &Envelope) -> Result<TraceOrder, OrderError> {
-        order::open_trace(envelope, &self.keys, &self.agent_id)
+    pub fn verify_trace(&self, envelope: &Envelope) -> Result<TraceOrder, OrderError> {
+        order::verify_trace(envelope, &self.keys, &self.agent_id)
     }
 
     /// Adds a part to the pending set. Returns `Ok(None)` if other parts are still missing.
-    pub fn handle_part(&mut self, part: SetPart) -> Result<Option<Complete>, SetError> {
+    pub fn handle_part(&mut self, part: SetPart) -> Result<Option<AssembledSet>, AssignmentSetError> {
         let SetPart { version, index, payload } = part;
         if payload.len() > MAX_SET_PART_BYTES {
-            return Err(SetError::PartTooLarge { index });
+            return Err(AssignmentSetError::PartTooLarge { index });
         }
 
-        let stray = SetError::StrayPart { version, index };
-        let pending = self.pending.as_mut().filter(|p| p.set.version == version);
-        let pending = pending.ok_or(stray.clone())?;
-        let hash = pending.set.part_hashes.get(index as usize).ok_or(stray)?;
+        let unexpected_part = AssignmentSetError::UnexpectedPart { version, index };
+        let pending = self.pending.as_mut().filter(|pending| pending.set.version == version);
+        let pending = pending.ok_or(unexpected_part.clone())?;
+        let hash = pending.set.part_hashes.get(index as usize).ok_or(unexpected_part)?;
         if Sha256::digest(&payload).as_slice() != hash.as_ref() {
-            return Err(SetError::PartHash { index });
+            return Err(AssignmentSetError::PartHashMismatch { index });
         }
 
         pending.parts[index as usize] = Some(payload);
-        self.complete()
+        self.try_finish()
     }
 
-    fn verify(&self, envelope: &Envelope) -> Result<AssignmentSet, SetError> {
+    fn verify(&self, envelope: &Envelope) -> Result<AssignmentSet, AssignmentSetError> {
         let payload = envelope::open_with_any(Purpose::AssignmentSet, envelope, &self.keys)?;
-        let set = AssignmentSet::decode(payload.clone()).map_err(|_| SetError::Malformed)?;
+        let set = AssignmentSet::decode(payload.clone()).map_err(|_| AssignmentSetError::Malformed)?;
         if set.agent_id != self.agent_id.as_bytes().as_slice() {
-            return Err(SetError::OtherAgent);
+            return Err(AssignmentSetError::WrongAgent);
         }
-        if set.version <= self.held {
-            return Err(SetError::Rollback { offered: set.version, held: self.held });
+        if set.version <= self.current_version {
+            return Err(AssignmentSetError::Rollback { offered: set.version, held: self.current_version });
         }
         if set.part_hashes.len() > MAX_SET_PARTS {
-            return Err(SetError::TooManyParts { parts: set.part_hashes.len() });
+            return Err(AssignmentSetError::TooManyParts { parts: set.part_hashes.len() });
         }
         Ok(set)
     }
 
-    fn complete(&mut self) -> Result<Option<Complete>, SetError> {
-        if !self.pending.as_ref().is_some_and(|p| p.parts.iter().all(Option::is_some)) {
+    fn try_finish(&mut self) -> Result<Option<AssembledSet>, AssignmentSetError> {
+        if !self.pending.as_ref().is_some_and(|pending| pending.parts.iter().all(Option::is_some)) {
             return Ok(None);
         }
-        let Some(Pending { manifest, set, parts }) = self.pending.take() else { return Ok(None) };
+        let Some(PartialSet { manifest, set, parts }) = self.pending.take() else { return Ok(None) };
 
         let mut assignments = Vec::new();
-        let mut kept = Vec::new();
+        let mut signed_parts = Vec::new();
         for (index, payload) in parts.into_iter().flatten().enumerate() {
-            let part = AssignmentPart::decode(payload.clone()).map_err(|_| SetError::Malformed)?;
-            assignments.extend(part.assignments.into_iter().filter_map(assignment));
-            kept.push(SetPart { version: set.version, index: index as u32, payload });
+            let part = AssignmentPart::decode(payload.clone()).map_err(|_| AssignmentSetError::Malformed)?;
+            assignments.extend(part.assignments.into_iter().filter_map(parse_assignment));
+            signed_parts.push(SetPart { version: set.version, index: index as u32, payload });
         }
 
-        let held = HeldSet {
+        let verified = VerifiedSet {
             version: set.version,
-            issued_ms: set.issued_ms.clamp(-TIME_MS, TIME_MS),
-            lifetime_ms: set.lifetime_ms.min(crate::limits::SET_LIFETIME_MS),
+            issued_ms: set.issued_ms.clamp(-MAX_TIMESTAMP_MS, MAX_TIMESTAMP_MS),
+            lifetime_ms: set.lifetime_ms.min(crate::limits::MAX_SET_LIFETIME_MS),
             region: set.region,
             assignments,
         };
         let keys = hyperverge_protocol::identity::public_keys(&set.assignment_keys);
-        Ok(Some(Complete { set: held, manifest, parts: kept, keys }))
+        Ok(Some(AssembledSet { set: verified, manifest, parts: signed_parts, keys }))
     }
 }
 
@@ -226,13 +226,13 @@ impl Assembler {
 /// still runs.
 ///
 /// The monitor spec isn't parsed here. If it is invalid, each check reports the error instead.
-fn assignment(wire: Assignment) -> Option<HeldAssignment> {
+fn parse_assignment(wire: Assignment) -> Option<VerifiedAssignment> {
     let monitor = Uuid::from_slice(&wire.monitor_id).ok();
     let interval = Duration::from_millis(wire.interval_ms);
-    let sane = (INTERVAL_MIN..=INTERVAL_MAX).contains(&interval)
-        && (-TIME_MS..=TIME_MS).contains(&wire.anchor_ms)
-        && (-TIME_MS..=TIME_MS).contains(&wire.first_slot);
-    let Some(monitor) = monitor.filter(|_| sane) else {
+    let is_in_range = (INTERVAL_MIN..=INTERVAL_MAX).contains(&interval)
+        && (-MAX_TIMESTAMP_MS..=MAX_TIMESTAMP_MS).contains(&wire.anchor_ms)
+        && (-MAX_TIMESTAMP_MS..=MAX_TIMESTAMP_MS).contains(&wire.first_slot);
+    let Some(monitor) = monitor.filter(|_| is_in_range) else {
         tracing::error!(
             monitor = hex::encode(&wire.monitor_id),
             interval_ms = wire.interval_ms,
@@ -243,7 +243,7 @@ fn assignment(wire: Assignment) -> Option<HeldAssignment> {
         return None;
     };
 
-    Some(HeldAssignment {
+    Some(VerifiedAssignment {
         monitor,
         revision: wire.revision,
         anchor_ms: wire.anchor_ms,

@@ -20,7 +20,7 @@ pub enum OrderError {
     #[error("the order does not decode")]
     Malformed,
     #[error("the order is for another agent")]
-    OtherAgent,
+    WrongAgent,
 }
 
 /// A request for a test run: a one-off check of an unsaved monitor.
@@ -36,16 +36,16 @@ pub struct Trial {
 }
 
 /// Decodes a confirmation order, verifying that it was signed for `agent` by one of `keys`.
-pub(super) fn open_burst(
+pub(super) fn verify_confirmation(
     envelope: &Envelope,
     keys: &[VerifyingKey],
     agent: &AgentId,
 ) -> Result<ConfirmationRound, OrderError> {
-    let order: BurstOrder = believed(Purpose::BurstOrder, envelope, keys)?;
-    addressed(&order.agent_id, agent)?;
+    let order: BurstOrder = verify_and_decode(Purpose::BurstOrder, envelope, keys)?;
+    check_recipient(&order.agent_id, agent)?;
     Ok(ConfirmationRound {
-        id: id(&order.burst_id)?,
-        monitor: id(&order.monitor_id)?,
+        id: parse_uuid(&order.burst_id)?,
+        monitor: parse_uuid(&order.monitor_id)?,
         revision: order.revision,
         max_failures: order.failures,
         requested_at_ms: order.asked_ms,
@@ -54,28 +54,28 @@ pub(super) fn open_burst(
 }
 
 /// Decodes a test run order, verifying that it was signed for `agent` by one of `keys`.
-pub(super) fn open_trial(
+pub(super) fn verify_trial(
     envelope: &Envelope,
     keys: &[VerifyingKey],
     agent: &AgentId,
 ) -> Result<Trial, OrderError> {
-    let order: TrialOrder = believed(Purpose::TrialOrder, envelope, keys)?;
-    addressed(&order.agent_id, agent)?;
+    let order: TrialOrder = verify_and_decode(Purpose::TrialOrder, envelope, keys)?;
+    check_recipient(&order.agent_id, agent)?;
     let TrialOrder { trial_id, region, spec_json, traceparent, expires_ms, preview, .. } = order;
-    Ok(Trial { id: id(&trial_id)?, region, spec_json, traceparent, expires_ms, preview })
+    Ok(Trial { id: parse_uuid(&trial_id)?, region, spec_json, traceparent, expires_ms, preview })
 }
 
 /// Decodes a traceroute order, verifying that it was signed for `agent` by one of `keys`.
-pub(super) fn open_trace(
+pub(super) fn verify_trace(
     envelope: &Envelope,
     keys: &[VerifyingKey],
     agent: &AgentId,
 ) -> Result<TraceOrder, OrderError> {
-    let order: TraceOrder = believed(Purpose::TraceOrder, envelope, keys)?;
-    addressed(&order.agent_id, agent).map(|()| order)
+    let order: TraceOrder = verify_and_decode(Purpose::TraceOrder, envelope, keys)?;
+    check_recipient(&order.agent_id, agent).map(|()| order)
 }
 
-fn believed<M: Message + Default>(
+fn verify_and_decode<M: Message + Default>(
     purpose: Purpose,
     envelope: &Envelope,
     keys: &[VerifyingKey],
@@ -84,10 +84,10 @@ fn believed<M: Message + Default>(
     M::decode(payload.clone()).map_err(|_| OrderError::Malformed)
 }
 
-fn addressed(to: &[u8], agent: &AgentId) -> Result<(), OrderError> {
-    if to == agent.as_bytes().as_slice() { Ok(()) } else { Err(OrderError::OtherAgent) }
+fn check_recipient(recipient: &[u8], agent: &AgentId) -> Result<(), OrderError> {
+    if recipient == agent.as_bytes().as_slice() { Ok(()) } else { Err(OrderError::WrongAgent) }
 }
 
-fn id(bytes: &[u8]) -> Result<Uuid, OrderError> {
+fn parse_uuid(bytes: &[u8]) -> Result<Uuid, OrderError> {
     Uuid::from_slice(bytes).map_err(|_| OrderError::Malformed)
 }

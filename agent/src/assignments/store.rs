@@ -4,7 +4,7 @@
 //! `life.json` records the set's age at a given boot clock time. After a reboot, ageing resumes
 //! from the saved value, because the length of the downtime is unknown.
 
-use super::{Assembler, Complete, HeldSet, SetError};
+use super::{Assembler, AssembledSet, VerifiedSet, AssignmentSetError};
 use crate::{durable, limits};
 use bytes::{Buf, Bytes};
 use ed25519_dalek::VerifyingKey;
@@ -21,51 +21,51 @@ pub enum StoreError {
     #[error("cannot read or write {path}")]
     File { path: PathBuf, source: io::Error },
     #[error("the cached set is damaged")]
-    Damaged,
+    Corrupt,
     #[error("the cached set is refused: {0}")]
-    Refused(#[from] SetError),
+    Rejected(#[from] AssignmentSetError),
 }
 
 /// How much of an assignment set's lifetime had elapsed at a given boot clock time.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
-pub struct Life {
+pub struct SetAge {
     pub version: u64,
     pub consumed_ms: u64,
     pub boot_id: [u8; 16],
     pub boot_ms: i64,
 }
 
-impl Life {
+impl SetAge {
     /// Creates an age of zero for a newly received set.
-    pub fn begin(version: u64, boot_id: [u8; 16], boot_ms: i64) -> Self {
+    pub fn new(version: u64, boot_id: [u8; 16], boot_ms: i64) -> Self {
         Self { version, consumed_ms: 0, boot_id, boot_ms }
     }
 
     /// Returns the set's age at the given time. Time is not counted across reboots.
-    pub fn at(&self, boot_id: [u8; 16], boot_ms: i64) -> Self {
-        let passed = if self.boot_id == boot_id { boot_ms.saturating_sub(self.boot_ms) } else { 0 };
-        let passed = u64::try_from(passed).unwrap_or(0);
-        let consumed_ms = self.consumed_ms.saturating_add(passed);
+    pub fn advanced_to(&self, boot_id: [u8; 16], boot_ms: i64) -> Self {
+        let elapsed = if self.boot_id == boot_id { boot_ms.saturating_sub(self.boot_ms) } else { 0 };
+        let elapsed = u64::try_from(elapsed).unwrap_or(0);
+        let consumed_ms = self.consumed_ms.saturating_add(elapsed);
         Self { version: self.version, consumed_ms, boot_id, boot_ms }
     }
 
     /// Returns the boot clock time at which the set expires.
     pub fn expires_boot_ms(&self, lifetime_ms: u64) -> i64 {
-        let left = lifetime_ms.saturating_sub(self.consumed_ms);
-        self.boot_ms.saturating_add(i64::try_from(left).unwrap_or(i64::MAX))
+        let remaining = lifetime_ms.saturating_sub(self.consumed_ms);
+        self.boot_ms.saturating_add(i64::try_from(remaining).unwrap_or(i64::MAX))
     }
 }
 
-fn directory(state_dir: &Path) -> PathBuf {
+fn cache_dir(state_dir: &Path) -> PathBuf {
     state_dir.join("assignments")
 }
 
 fn set_path(state_dir: &Path) -> PathBuf {
-    directory(state_dir).join("current.set")
+    cache_dir(state_dir).join("current.set")
 }
 
-fn life_path(state_dir: &Path) -> PathBuf {
-    directory(state_dir).join("life.json")
+fn age_path(state_dir: &Path) -> PathBuf {
+    cache_dir(state_dir).join("life.json")
 }
 
 fn file_error(path: &Path) -> impl FnOnce(io::Error) -> StoreError + '_ {
@@ -76,12 +76,12 @@ fn file_error(path: &Path) -> impl FnOnce(io::Error) -> StoreError + '_ {
 ///
 /// After a crash between the two writes, the saved age belongs to an older version and is ignored,
 /// so the new set gets its full lifetime.
-pub fn save(state_dir: &Path, complete: &Complete, life: &Life) -> Result<(), StoreError> {
-    let dir = directory(state_dir);
-    durable::private_dir(&dir).map_err(file_error(&dir))?;
+pub fn save(state_dir: &Path, assembled: &AssembledSet, age: &SetAge) -> Result<(), StoreError> {
+    let dir = cache_dir(state_dir);
+    durable::create_private_dir(&dir).map_err(file_error(&dir))?;
 
-    let manifest = control_frame::Body::SetManifest(complete.manifest.clone());
-    let parts = complete.parts.iter().cloned().map(control_frame::Body::SetPart);
+    let manifest = control_frame::Body::SetManifest(assembled.manifest.clone());
+    let parts = assembled.parts.iter().cloned().map(control_frame::Body::SetPart);
     let mut frames = std::iter::once(manifest)
         .chain(parts)
         .map(|body| frame::encode(&ControlFrame { body: Some(body) }));
@@ -90,12 +90,12 @@ pub fn save(state_dir: &Path, complete: &Complete, life: &Life) -> Result<(), St
         frames.try_for_each(|frame| file.write_all(&frame.map_err(io::Error::other)?))
     })
     .map_err(file_error(&path))?;
-    save_life(state_dir, life)
+    save_age(state_dir, age)
 }
 
 /// Deletes the cached set, including its monitors' secrets.
 pub fn wipe(state_dir: &Path) -> Result<(), StoreError> {
-    let dir = directory(state_dir);
+    let dir = cache_dir(state_dir);
     match std::fs::remove_dir_all(&dir).and_then(|()| durable::sync_parent(&dir)) {
         Err(error) if error.kind() != io::ErrorKind::NotFound => Err(file_error(&dir)(error)),
         _ => Ok(()),
@@ -103,9 +103,9 @@ pub fn wipe(state_dir: &Path) -> Result<(), StoreError> {
 }
 
 /// Saves the age of the current set.
-pub fn save_life(state_dir: &Path, life: &Life) -> Result<(), StoreError> {
-    let path = life_path(state_dir);
-    let json = serde_json::to_vec(life).map_err(|_| StoreError::Damaged)?;
+pub fn save_age(state_dir: &Path, age: &SetAge) -> Result<(), StoreError> {
+    let path = age_path(state_dir);
+    let json = serde_json::to_vec(age).map_err(|_| StoreError::Corrupt)?;
     durable::replace(&path, &json).map_err(file_error(&path))
 }
 
@@ -117,47 +117,47 @@ pub fn load(
     agent_id: AgentId,
     boot_id: [u8; 16],
     boot_ms: i64,
-) -> Result<Option<(HeldSet, Life)>, StoreError> {
+) -> Result<Option<(VerifiedSet, SetAge)>, StoreError> {
     let path = set_path(state_dir);
-    let Some(bytes) = durable::read(&path, limits::SET_FILE_BYTES).map_err(file_error(&path))?
+    let Some(bytes) = durable::read(&path, limits::MAX_SET_FILE_BYTES).map_err(file_error(&path))?
     else {
         return Ok(None);
     };
     let set = decode(bytes.into(), Assembler::new(keys, agent_id, 0))?;
 
-    let path = life_path(state_dir);
-    let saved = durable::read(&path, limits::SMALL_FILE_BYTES).map_err(file_error(&path))?;
-    let saved: Option<Life> = saved.and_then(|json| serde_json::from_slice(&json).ok());
+    let path = age_path(state_dir);
+    let saved = durable::read(&path, limits::MAX_STATE_FILE_BYTES).map_err(file_error(&path))?;
+    let saved: Option<SetAge> = saved.and_then(|json| serde_json::from_slice(&json).ok());
     // A missing age means that the agent crashed just after saving the set, so treat the set as
     // new.
-    let life = match saved.filter(|life| life.version == set.version) {
-        Some(life) => life.at(boot_id, boot_ms),
-        None => Life::begin(set.version, boot_id, boot_ms),
+    let age = match saved.filter(|age| age.version == set.version) {
+        Some(age) => age.advanced_to(boot_id, boot_ms),
+        None => SetAge::new(set.version, boot_id, boot_ms),
     };
-    Ok(Some((set, life)))
+    Ok(Some((set, age)))
 }
 
-fn decode(mut bytes: Bytes, mut assembler: Assembler) -> Result<HeldSet, StoreError> {
+fn decode(mut bytes: Bytes, mut assembler: Assembler) -> Result<VerifiedSet, StoreError> {
     while bytes.len() >= frame::PREFIX_BYTES {
         let length = frame::length([bytes[0], bytes[1], bytes[2], bytes[3]])
-            .map_err(|_| StoreError::Damaged)?;
+            .map_err(|_| StoreError::Corrupt)?;
         bytes.advance(frame::PREFIX_BYTES);
         if bytes.len() < length {
-            return Err(StoreError::Damaged);
+            return Err(StoreError::Corrupt);
         }
 
         let body = bytes.split_to(length);
-        let frame: ControlFrame = frame::decode(body).map_err(|_| StoreError::Damaged)?;
-        let complete = match frame.body {
+        let frame: ControlFrame = frame::decode(body).map_err(|_| StoreError::Corrupt)?;
+        let assembled = match frame.body {
             Some(control_frame::Body::SetManifest(manifest)) => {
                 assembler.handle_manifest(manifest)?
             }
             Some(control_frame::Body::SetPart(part)) => assembler.handle_part(part)?,
-            _ => return Err(StoreError::Damaged),
+            _ => return Err(StoreError::Corrupt),
         };
-        if let Some(complete) = complete {
-            return Ok(complete.set);
+        if let Some(assembled) = assembled {
+            return Ok(assembled.set);
         }
     }
-    Err(StoreError::Damaged)
+    Err(StoreError::Corrupt)
 }

@@ -1,4 +1,4 @@
-use super::store::{self, Life};
+use super::store::{self, SetAge};
 use super::*;
 use ed25519_dalek::SigningKey;
 use hyperverge_protocol::identity;
@@ -27,10 +27,10 @@ fn wire_assignment(monitor: u128, spec: &str) -> Assignment {
 }
 
 fn parts() -> Vec<Bytes> {
-    let good = r#"{"name": "a", "target": "https://example.com/"}"#;
-    let from_the_future = r#"{"name": "b", "target": "https://example.com/", "quantum": true}"#;
-    [wire_assignment(1, good), wire_assignment(2, from_the_future)]
-        .map(|one| AssignmentPart { assignments: vec![one] }.encode_to_vec().into())
+    let valid_spec = r#"{"name": "a", "target": "https://example.com/"}"#;
+    let unknown_field_spec = r#"{"name": "b", "target": "https://example.com/", "quantum": true}"#;
+    [wire_assignment(1, valid_spec), wire_assignment(2, unknown_field_spec)]
+        .map(|assignment| AssignmentPart { assignments: vec![assignment] }.encode_to_vec().into())
         .to_vec()
 }
 
@@ -53,11 +53,11 @@ fn part(version: u64, index: u32) -> SetPart {
     SetPart { version, index, payload: parts()[index as usize].clone() }
 }
 
-fn assembler(held: u64) -> Assembler {
-    Assembler::new(vec![signer().verifying_key()], agent(), held)
+fn assembler(current_version: u64) -> Assembler {
+    Assembler::new(vec![signer().verifying_key()], agent(), current_version)
 }
 
-fn complete(version: u64) -> Complete {
+fn assemble(version: u64) -> AssembledSet {
     let mut assembler = assembler(0);
     assert!(
         assembler.handle_manifest(manifest(version, agent(), &signer())).expect("good").is_none()
@@ -67,30 +67,30 @@ fn complete(version: u64) -> Complete {
 }
 
 #[test]
-fn a_set_is_whole_with_its_last_part() {
-    let set = complete(9).set;
+fn set_completes_when_last_part_arrives() {
+    let set = assemble(9).set;
     assert_eq!((set.version, set.lifetime_ms, set.region.as_str()), (9, DAY_MS, "eu"));
     assert_eq!(set.assignments.len(), 2);
-    assert!(set.assignments[0].spec().is_ok());
-    let rule = set.assignments[1].spec().expect_err("not half of it");
-    assert!(rule.contains("quantum"), "{rule}");
+    assert!(set.assignments[0].parse_spec().is_ok());
+    let error = set.assignments[1].parse_spec().expect_err("not half of it");
+    assert!(error.contains("quantum"), "{error}");
 }
 
 #[test]
-fn what_is_not_ours_or_not_newer_is_refused() {
-    let refused = |held, manifest| assembler(held).handle_manifest(manifest).expect_err("refused");
+fn forged_misaddressed_and_stale_sets_are_rejected() {
+    let reject = |current_version, manifest| assembler(current_version).handle_manifest(manifest).expect_err("refused");
     let forger = SigningKey::from_bytes(&[8; 32]);
     assert_eq!(
-        refused(0, manifest(5, agent(), &forger)),
-        SetError::Signature(EnvelopeError::WrongKey)
+        reject(0, manifest(5, agent(), &forger)),
+        AssignmentSetError::Signature(EnvelopeError::WrongKey)
     );
 
     let other = identity::fingerprint(&forger);
-    assert_eq!(refused(0, manifest(5, other, &signer())), SetError::OtherAgent);
-    for held in [5, 6] {
+    assert_eq!(reject(0, manifest(5, other, &signer())), AssignmentSetError::WrongAgent);
+    for current_version in [5, 6] {
         assert_eq!(
-            refused(held, manifest(5, agent(), &signer())),
-            SetError::Rollback { offered: 5, held }
+            reject(current_version, manifest(5, agent(), &signer())),
+            AssignmentSetError::Rollback { offered: 5, held: current_version }
         );
     }
 
@@ -100,25 +100,25 @@ fn what_is_not_ours_or_not_newer_is_refused() {
         payload.push(0);
         envelope.payload = payload.into();
     }
-    assert_eq!(refused(0, tampered), SetError::Signature(EnvelopeError::BadSignature));
+    assert_eq!(reject(0, tampered), AssignmentSetError::Signature(EnvelopeError::BadSignature));
 }
 
 #[test]
-fn a_part_must_be_the_one_that_was_signed() {
+fn parts_must_match_manifest() {
     let mut assembler = assembler(0);
     assert_eq!(
         assembler.handle_part(part(5, 0)).expect_err("nothing awaited"),
-        SetError::StrayPart { version: 5, index: 0 }
+        AssignmentSetError::UnexpectedPart { version: 5, index: 0 }
     );
     assembler.handle_manifest(manifest(5, agent(), &signer())).expect("good");
     let swapped = SetPart { index: 1, ..part(5, 0) };
-    assert_eq!(assembler.handle_part(swapped).expect_err("hash"), SetError::PartHash { index: 1 });
-    let beyond = SetPart { index: 2, ..part(5, 0) };
-    assert!(matches!(assembler.handle_part(beyond), Err(SetError::StrayPart { .. })));
+    assert_eq!(assembler.handle_part(swapped).expect_err("hash"), AssignmentSetError::PartHashMismatch { index: 1 });
+    let out_of_range = SetPart { index: 2, ..part(5, 0) };
+    assert!(matches!(assembler.handle_part(out_of_range), Err(AssignmentSetError::UnexpectedPart { .. })));
 }
 
 #[test]
-fn nonsense_that_cannot_be_scheduled_is_left_out() {
+fn invalid_assignments_are_skipped() {
     let good = wire_assignment(1, "{}");
     for bad in [
         Assignment { interval_ms: 0, ..good.clone() },
@@ -127,34 +127,34 @@ fn nonsense_that_cannot_be_scheduled_is_left_out() {
         Assignment { first_slot: i64::MAX, ..good.clone() },
         Assignment { monitor_id: Bytes::from_static(b"short"), ..good.clone() },
     ] {
-        assert_eq!(assignment(bad), None);
+        assert_eq!(parse_assignment(bad), None);
     }
-    assert!(assignment(good).is_some());
+    assert!(parse_assignment(good).is_some());
 }
 
 #[test]
-fn the_cache_is_verified_and_its_life_runs_on() {
+fn cached_set_is_verified_and_keeps_ageing() {
     let dir = tempfile::tempdir().expect("a directory");
     let load = |key: &SigningKey, boot: u8, boot_ms| {
         store::load(dir.path(), vec![key.verifying_key()], agent(), [boot; 16], boot_ms)
     };
     assert!(load(&signer(), 1, 0).expect("nothing there").is_none());
 
-    let complete = complete(9);
-    store::save(dir.path(), &complete, &Life::begin(9, [1; 16], 1_000)).expect("saved");
-    let (set, life) = load(&signer(), 1, 61_000).expect("good").expect("there");
-    assert_eq!(set, complete.set);
-    assert_eq!(life.consumed_ms, 60_000);
-    assert_eq!(life.expires_boot_ms(DAY_MS), 1_000 + DAY_MS as i64);
+    let assembled = assemble(9);
+    store::save(dir.path(), &assembled, &SetAge::new(9, [1; 16], 1_000)).expect("saved");
+    let (set, age) = load(&signer(), 1, 61_000).expect("good").expect("there");
+    assert_eq!(set, assembled.set);
+    assert_eq!(age.consumed_ms, 60_000);
+    assert_eq!(age.expires_boot_ms(DAY_MS), 1_000 + DAY_MS as i64);
 
-    store::save_life(dir.path(), &life).expect("saved");
-    let (_, life) = load(&signer(), 2, 5_000).expect("good").expect("there");
-    assert_eq!(life.consumed_ms, 60_000, "another boot goes on from what was written");
-    assert_eq!(life.expires_boot_ms(DAY_MS), 5_000 + DAY_MS as i64 - 60_000);
+    store::save_age(dir.path(), &age).expect("saved");
+    let (_, age) = load(&signer(), 2, 5_000).expect("good").expect("there");
+    assert_eq!(age.consumed_ms, 60_000, "another boot goes on from what was written");
+    assert_eq!(age.expires_boot_ms(DAY_MS), 5_000 + DAY_MS as i64 - 60_000);
     assert!(load(&SigningKey::from_bytes(&[8; 32]), 1, 0).is_err(), "not signed by this key");
 
     let path = dir.path().join("assignments/current.set");
     let bytes = std::fs::read(&path).expect("there");
     std::fs::write(&path, &bytes[..bytes.len() - 3]).expect("written");
-    assert!(matches!(load(&signer(), 1, 0), Err(store::StoreError::Damaged)));
+    assert!(matches!(load(&signer(), 1, 0), Err(store::StoreError::Corrupt)));
 }

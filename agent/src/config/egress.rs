@@ -1,6 +1,6 @@
 //! The `[egress]` section: what checks may connect to, how often, and through which proxy.
 
-use super::{ConfigError, rule};
+use super::{ConfigError, invalid_value};
 use crate::probe::host_rules::HostRules;
 use hyperverge_protocol::egress::{EgressPolicy, no_proxy, parse_proxy};
 use serde::{Deserialize, Serialize};
@@ -13,7 +13,7 @@ pub struct Egress {
     /// Networks that checks may reach in addition to the public internet, such as `10.0.0.0/8`.
     pub allow: Vec<String>,
     /// Ports that checks may connect to. If empty, all ports are allowed.
-    pub ports: Vec<Ports>,
+    pub ports: Vec<PortSpec>,
     /// Maximum checks per minute for each target host, or 0 for no limit.
     pub max_checks_per_minute: u32,
     /// Default proxy for HTTP checks that don't specify one, or empty for none.
@@ -40,12 +40,12 @@ impl Default for Egress {
 /// A port, or a range such as `"8000-8999"`.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(untagged, expecting = "a port such as 443, or a range such as \"8000-8999\"")]
-pub enum Ports {
+pub enum PortSpec {
     Number(i64),
     Text(String),
 }
 
-impl Ports {
+impl PortSpec {
     fn range(&self) -> Result<RangeInclusive<u16>, ConfigError> {
         let text = match self {
             Self::Number(number) => number.to_string(),
@@ -55,7 +55,7 @@ impl Ports {
         let port = |text: &str| text.trim().parse::<u16>().ok().filter(|port| *port > 0);
         let range = port(first).zip(port(last)).map(|(first, last)| first..=last);
         range.filter(|range| !range.is_empty()).ok_or_else(|| {
-            rule("egress.ports", format!("entry {text:?} must be a port, or a range: 8000-8999"))
+            invalid_value("egress.ports", format!("entry {text:?} must be a port, or a range: 8000-8999"))
         })
     }
 }
@@ -64,7 +64,7 @@ impl Egress {
     /// Builds the policy that determines which IP addresses checks may reach.
     pub fn policy(&self) -> Result<EgressPolicy, ConfigError> {
         let networks = self.allow.iter().map(|text| {
-            text.parse().map_err(|error| rule("egress.allow", format!("entry {text:?} {error}")))
+            text.parse().map_err(|error| invalid_value("egress.allow", format!("entry {text:?} {error}")))
         });
         Ok(EgressPolicy { allow: networks.collect::<Result<_, _>>()? })
     }
@@ -73,13 +73,13 @@ impl Egress {
     pub fn rules(&self) -> Result<HostRules, ConfigError> {
         if let Some(entry) = self.no_proxy.iter().find(|entry| !no_proxy::is_entry(entry)) {
             let text = format!("entry {entry:?} must be a domain, an address or a network");
-            return Err(rule("egress.no_proxy", text));
+            return Err(invalid_value("egress.no_proxy", text));
         }
         let proxy = Some(self.proxy.trim()).filter(|proxy| !proxy.is_empty()).map(parse_proxy);
         Ok(HostRules {
-            ports: self.ports.iter().map(Ports::range).collect::<Result<_, _>>()?,
+            ports: self.ports.iter().map(PortSpec::range).collect::<Result<_, _>>()?,
             checks_per_minute: self.max_checks_per_minute,
-            proxy: proxy.transpose().map_err(|error| rule("egress.proxy", error.to_string()))?,
+            proxy: proxy.transpose().map_err(|error| invalid_value("egress.proxy", error.to_string()))?,
             no_proxy: self.no_proxy.clone(),
             forbids_traces: !self.trace,
         })

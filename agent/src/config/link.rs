@@ -3,7 +3,7 @@
 use hyperverge_protocol::egress::{Proxy, ProxyScheme, no_proxy, parse_proxy};
 use serde::{Deserialize, Serialize};
 
-const PROXY_RULE: &str =
+const INVALID_PROXY_MESSAGE: &str =
     "must be http:// or https:// with a host and a port, such as http://proxy.example.com:3128";
 
 /// Settings for the connection to the control plane.
@@ -38,7 +38,7 @@ pub struct ProxyVariables {
 
 impl ProxyVariables {
     /// Records an environment variable if it is a proxy setting.
-    pub(super) fn read(&mut self, name: &str, text: &str) {
+    pub(super) fn apply_var(&mut self, name: &str, text: &str) {
         let text = text.trim();
         match name {
             // The lowercase variable takes precedence, as in curl.
@@ -59,21 +59,21 @@ impl Link {
     pub fn proxy_for(&self, host: &str) -> Result<Option<Proxy>, String> {
         let ProxyVariables { proxy, no_proxy } = &self.environment;
         if !self.proxy.trim().is_empty() {
-            return self.own_proxy().map_err(|rule| format!("in link.proxy {rule}"));
+            return self.configured_proxy().map_err(|error| format!("in link.proxy {error}"));
         }
         if no_proxy::matches_host(no_proxy, host, &[]) {
             return Ok(None);
         }
-        read(proxy).map_err(|rule| format!("in HTTPS_PROXY {rule}"))
+        parse_proxy_lenient(proxy).map_err(|error| format!("in HTTPS_PROXY {error}"))
     }
 
-    pub(super) fn own_proxy(&self) -> Result<Option<Proxy>, &'static str> {
-        read(self.proxy.trim())
+    pub(super) fn configured_proxy(&self) -> Result<Option<Proxy>, &'static str> {
+        parse_proxy_lenient(self.proxy.trim())
     }
 }
 
 /// Parses a proxy URL. As in other tools, the scheme and port are optional.
-fn read(text: &str) -> Result<Option<Proxy>, &'static str> {
+fn parse_proxy_lenient(text: &str) -> Result<Option<Proxy>, &'static str> {
     if text.is_empty() {
         return Ok(None);
     }
@@ -81,7 +81,7 @@ fn read(text: &str) -> Result<Option<Proxy>, &'static str> {
     let port = if url.to_ascii_lowercase().starts_with("https:") { 443 } else { 80 };
     let with_port = format!("{}:{port}", url.trim_end_matches('/'));
     let proxy = parse_proxy(&url).or_else(|_| parse_proxy(&with_port)).ok();
-    proxy.filter(|proxy| proxy.scheme != ProxyScheme::Socks5).map(Some).ok_or(PROXY_RULE)
+    proxy.filter(|proxy| proxy.scheme != ProxyScheme::Socks5).map(Some).ok_or(INVALID_PROXY_MESSAGE)
 }
 
 #[cfg(test)]
@@ -89,11 +89,11 @@ mod tests {
     use super::*;
 
     #[test]
-    fn variables_are_read_as_other_programs_read_them() {
+    fn proxy_variables_follow_common_conventions() {
         for (text, port) in [("proxy.test:3128", 3128), ("http://u:p@proxy.test/", 80)] {
             let mut link = Link::default();
-            link.environment.read("HTTPS_PROXY", text);
-            link.environment.read("no_proxy", "localhost, .internal.test");
+            link.environment.apply_var("HTTPS_PROXY", text);
+            link.environment.apply_var("no_proxy", "localhost, .internal.test");
             assert_eq!(link.proxy_for("example.com").unwrap().unwrap().port, port);
             assert_eq!(link.proxy_for("cp.internal.test"), Ok(None));
         }

@@ -18,10 +18,10 @@ mod trace;
 mod trial;
 pub(crate) mod turn;
 
-use crate::assignments::store::{self, Life};
-use crate::assignments::{HeldSet, Trial};
-use crate::metrics::{BURST_TAKEN, FOLDED_WAITING, Metrics};
-use crate::runner::{Check, Finished, Prober, Runner};
+use crate::assignments::store::{self, SetAge};
+use crate::assignments::{VerifiedSet, Trial};
+use crate::metrics::{CONFIRMATION_ACCEPTED, DROPPED_BUFFER_FULL, Metrics};
+use crate::runner::{Check, CompletedCheck, Prober, Runner};
 use crate::spool::{SealReport, SealRequest, Spool};
 use crate::status::Status;
 use crate::{clock, durable, limits};
@@ -37,21 +37,21 @@ use std::sync::atomic::Ordering::Relaxed;
 use std::time::Duration;
 use tokio::sync::{Semaphore, mpsc, oneshot};
 use tracing::{error, info, warn};
-use turn::Turn;
+use turn::Tick;
 
 /// Messages to the engine.
 #[derive(Debug)]
 pub enum Input {
     /// A verified and saved assignment set, with its age.
-    Set(Arc<HeldSet>, Life),
+    AssignmentSet(Arc<VerifiedSet>, SetAge),
     /// A verified order for confirmation checks.
-    Burst(ConfirmationRound),
+    Confirmation(ConfirmationRound),
     /// An order for a test run, and the channel for its result.
     Trial(Trial, mpsc::Sender<agent_frame::Body>),
     /// A verified order for a traceroute, and the channel for its result.
     Trace(TraceOrder, mpsc::Sender<agent_frame::Body>),
     /// A round trip to the control plane. `sent_us` and `received_us` are boot clock times.
-    Sample { sent_us: i64, received_us: i64, control_ms: i64 },
+    ClockSample { sent_us: i64, received_us: i64, control_ms: i64 },
     /// The control plane has revoked this agent, so all checks must stop.
     Revoked,
     /// Requests a graceful shutdown. The sender is signalled once running checks have finished and
@@ -61,139 +61,139 @@ pub enum Input {
 
 /// The engine's configuration and shared dependencies.
 #[derive(Debug)]
-pub struct Surroundings {
+pub struct EngineContext {
     pub state_dir: PathBuf,
     pub boot_id: [u8; 16],
     pub spool: Spool,
     pub resume: ResumeState,
     pub metrics: Arc<Metrics>,
     pub status: Arc<Status>,
-    pub caps: ConcurrencyLimits,
+    pub concurrency: ConcurrencyLimits,
 }
 
 /// Runs scheduled checks and spools their results. See the module documentation.
 pub struct Engine<P: Prober> {
-    around: Surroundings,
+    context: EngineContext,
     prober: Arc<P>,
     runner: Runner<P>,
-    results: mpsc::Receiver<Finished>,
-    turn: Turn,
+    results: mpsc::Receiver<CompletedCheck>,
+    tick: Tick,
     schedule: Schedule<Arc<Check<P::Prepared>>>,
     batcher: Batcher,
     clock: ControlClock,
-    set: Option<(set::InForce, Life)>,
-    checks: Arc<set::Checks<P>>,
-    preparing: Option<set::Preparing<P>>,
+    active_set: Option<(set::ActiveSet, SetAge)>,
+    checks: Arc<set::PreparedChecks<P>>,
+    preparing: Option<set::PrepareTask<P>>,
     /// The latest set that arrived while another set was being prepared.
-    next_set: Option<(Arc<HeldSet>, Life)>,
+    next_set: Option<(Arc<VerifiedSet>, SetAge)>,
     /// Confirmation orders deferred because their monitor may be in the set being prepared.
-    bursts_waiting: Vec<ConfirmationRound>,
+    deferred_confirmations: Vec<ConfirmationRound>,
     /// Limits concurrent test runs.
-    trials: Arc<Semaphore>,
+    trial_permits: Arc<Semaphore>,
     /// Limits concurrent traceroutes.
-    traces: Arc<Semaphore>,
-    sealing: Option<oneshot::Receiver<SealReport>>,
-    stopping: Option<(oneshot::Sender<()>, i64)>,
-    persisted_ms: i64,
+    trace_permits: Arc<Semaphore>,
+    pending_seal: Option<oneshot::Receiver<SealReport>>,
+    shutdown: Option<(oneshot::Sender<()>, i64)>,
+    last_persisted_ms: i64,
 }
 
 /// The event that woke the main loop.
-enum Woken<P: Prober> {
-    Rows,
+enum Wakeup<P: Prober> {
+    Results,
     Input(Option<Input>),
-    Prepared(Option<Box<set::Ready<P>>>),
+    SetPrepared(Option<Box<set::PreparedSet<P>>>),
     Sealed(Option<SealReport>),
-    Time,
+    Timer,
 }
 
 impl<P: Prober> std::fmt::Debug for Engine<P> {
     fn fmt(&self, f: &mut std::fmt::Formatter<'_>) -> std::fmt::Result {
-        f.debug_struct("Engine").field("around", &self.around).finish_non_exhaustive()
+        f.debug_struct("Engine").field("around", &self.context).finish_non_exhaustive()
     }
 }
 
 impl<P: Prober> Engine<P> {
     /// Creates an engine, restoring the saved clock offset unless the host has rebooted.
-    pub fn new(around: Surroundings, prober: Arc<P>) -> Self {
-        let (results_tx, results) = mpsc::channel(limits::RESULTS_QUEUE);
-        let saved = load_offset(&around.state_dir);
+    pub fn new(context: EngineContext, prober: Arc<P>) -> Self {
+        let (results_tx, results) = mpsc::channel(limits::RESULT_QUEUE_CAPACITY);
+        let saved = load_offset(&context.state_dir);
         let boot_ms = clock::boot_ms();
-        let control = ControlClock::resume(saved.as_ref(), &around.boot_id);
-        control.offset_us().into_iter().for_each(|offset_us| prober.handle_offset(offset_us));
+        let control_clock = ControlClock::resume(saved.as_ref(), &context.boot_id);
+        control_clock.offset_us().into_iter().for_each(|offset_us| prober.set_clock_offset(offset_us));
         // The resume state is in control plane time, so it can't be used until the clock is
         // synchronised.
-        let resume = if control.is_synced() { around.resume.clone() } else { ResumeState::default() };
+        let resume = if control_clock.is_synced() { context.resume.clone() } else { ResumeState::default() };
         Self {
-            runner: Runner::new(prober.clone(), results_tx, around.metrics.clone()),
+            runner: Runner::new(prober.clone(), results_tx, context.metrics.clone()),
             prober,
             results,
-            turn: Turn::default(),
-            schedule: Schedule::new(around.caps, resume),
+            tick: Tick::default(),
+            schedule: Schedule::new(context.concurrency, resume),
             batcher: Batcher::new(boot_ms),
-            clock: control,
-            set: None,
+            clock: control_clock,
+            active_set: None,
             checks: Arc::default(),
             preparing: None,
             next_set: None,
-            bursts_waiting: Vec::new(),
-            trials: Arc::new(Semaphore::new(limits::TRIALS)),
-            traces: Arc::new(Semaphore::new(limits::TRACES)),
-            sealing: None,
-            stopping: None,
-            persisted_ms: boot_ms,
-            around,
+            deferred_confirmations: Vec::new(),
+            trial_permits: Arc::new(Semaphore::new(limits::MAX_CONCURRENT_TRIALS)),
+            trace_permits: Arc::new(Semaphore::new(limits::MAX_CONCURRENT_TRACES)),
+            pending_seal: None,
+            shutdown: None,
+            last_persisted_ms: boot_ms,
+            context,
         }
     }
 
     /// Runs the main loop until shutdown.
     pub async fn run(mut self, mut inputs: mpsc::Receiver<Input>) {
-        let mut rows = Vec::with_capacity(limits::RESULTS_AT_ONCE);
+        let mut rows = Vec::with_capacity(limits::RESULT_BATCH_SIZE);
         loop {
             let now = self.now();
-            self.look(now);
+            self.advance_schedule(now);
             self.drain_effects(now);
-            if self.finish_stopping(now) {
+            if self.poll_shutdown(now) {
                 return;
             }
             self.seal_if_due(now);
             self.persist_if_due(now);
 
             let blocked = self.is_blocked(now);
-            let wait = self.wait(now, blocked);
-            let (sealing, results) = (&mut self.sealing, &mut self.results);
-            let woken = tokio::select! {
+            let wait = self.sleep_duration(now, blocked);
+            let (pending_seal, results) = (&mut self.pending_seal, &mut self.results);
+            let wakeup = tokio::select! {
                 biased;
-                report = answered(sealing) => Woken::Sealed(report),
-                input = inputs.recv() => Woken::Input(input),
-                _ = results.recv_many(&mut rows, limits::RESULTS_AT_ONCE) => Woken::Rows,
-                () = self.turn.over(), if blocked => Woken::Time,
-                ready = set::prepared(&mut self.preparing) => Woken::Prepared(ready),
-                () = tokio::time::sleep(wait) => Woken::Time,
+                report = wait_for_seal(pending_seal) => Wakeup::Sealed(report),
+                input = inputs.recv() => Wakeup::Input(input),
+                _ = results.recv_many(&mut rows, limits::RESULT_BATCH_SIZE) => Wakeup::Results,
+                () = self.tick.wait_until_polled(), if blocked => Wakeup::Timer,
+                ready = set::wait_for_prepared(&mut self.preparing) => Wakeup::SetPrepared(ready),
+                () = tokio::time::sleep(wait) => Wakeup::Timer,
             };
 
-            match woken {
-                Woken::Rows => rows.drain(..).for_each(|finished| self.finished(finished)),
-                Woken::Prepared(ready) => self.set_prepared(ready),
-                Woken::Sealed(Some(report)) => self.sealed(report),
-                Woken::Sealed(None) => {
+            match wakeup {
+                Wakeup::Results => rows.drain(..).for_each(|finished| self.handle_finished(finished)),
+                Wakeup::SetPrepared(ready) => self.handle_set_prepared(ready),
+                Wakeup::Sealed(Some(report)) => self.handle_sealed(report),
+                Wakeup::Sealed(None) => {
                     error!("the spool's thread is gone");
                     return;
                 }
-                Woken::Input(Some(input)) => self.input(input),
+                Wakeup::Input(Some(input)) => self.handle_input(input),
                 // All senders have been dropped.
-                Woken::Input(None) => return,
-                Woken::Time => {}
+                Wakeup::Input(None) => return,
+                Wakeup::Timer => {}
             }
         }
     }
 
     /// Advances the schedule, unless the previous tick is still in progress.
-    fn look(&mut self, now: Now) {
-        if self.turn.is_under_way() {
+    fn advance_schedule(&mut self, now: Now) {
+        if self.tick.is_in_progress() {
             return;
         }
-        let took = self.turn.end();
-        if let Some(elapsed) = took
+        let elapsed = self.tick.finish();
+        if let Some(elapsed) = elapsed
             && self.schedule.is_throttled()
         {
             self.schedule.record_tick_duration(i64::try_from(elapsed.as_micros()).unwrap_or(i64::MAX));
@@ -204,7 +204,7 @@ impl<P: Prober> Engine<P> {
     /// Returns `true` if checks are ready to start as soon as the current tick ends.
     fn is_blocked(&self, now: Now) -> bool {
         let is_due = || self.schedule.next_wakeup().is_some_and(|at| at <= now.control_ms);
-        self.schedule.is_throttled() || (self.turn.is_under_way() && is_due())
+        self.schedule.is_throttled() || (self.tick.is_in_progress() && is_due())
     }
 
     fn now(&self) -> Now {
@@ -219,37 +219,37 @@ impl<P: Prober> Engine<P> {
         self.clock.control_us(boot_us).unwrap_or(boot_us)
     }
 
-    fn wait(&self, now: Now, blocked: bool) -> Duration {
+    fn sleep_duration(&self, now: Now, blocked: bool) -> Duration {
         let next_wakeup = if blocked { None } else { self.schedule.next_wakeup() };
         let due = next_wakeup.map_or(i64::MAX, |at| at.saturating_sub(now.control_ms));
-        let seal = match self.sealing {
+        let until_seal = match self.pending_seal {
             Some(_) => i64::MAX,
             None => self.batcher.next_seal_ms().saturating_sub(now.boot_ms),
         };
-        let wait = due.min(seal).clamp(0, limits::ENGINE_TICK_MS) * 1_000;
+        let wait_us = due.min(until_seal).clamp(0, limits::MAX_ENGINE_SLEEP_MS) * 1_000;
         // Subtract the time elapsed since `now`, which was rounded down to milliseconds.
-        let passed = self.now_us() - now.control_ms.saturating_mul(1_000);
-        Duration::from_micros(wait.saturating_sub(passed).max(0).unsigned_abs())
+        let elapsed_us = self.now_us() - now.control_ms.saturating_mul(1_000);
+        Duration::from_micros(wait_us.saturating_sub(elapsed_us).max(0).unsigned_abs())
     }
 
     fn drain_effects(&mut self, now: Now) {
         let offset_us = self.clock.offset_us();
-        let at = clock::monotonic();
+        let spawned_at = clock::monotonic();
         while let Some(effect) = self.schedule.poll_effect() {
             match effect {
-                Effect::Start(due) => self.runner.start(due, offset_us, self.turn.start(at)),
-                Effect::Missed(missed) => self.missed(missed, now.boot_ms),
+                Effect::Start(due) => self.runner.start(due, offset_us, self.tick.track_spawn(spawned_at)),
+                Effect::Missed(missed) => self.handle_missed(missed, now.boot_ms),
             }
         }
 
         let running = self.schedule.in_flight().len();
-        self.around.metrics.probes_in_flight.set(running as i64);
-        self.around.status.probes_in_flight.store(running as u32, Relaxed);
+        self.context.metrics.probes_in_flight.set(running as i64);
+        self.context.status.probes_in_flight.store(running as u32, Relaxed);
     }
 
-    fn missed(&mut self, missed: MissedRange, boot_ms: i64) {
+    fn handle_missed(&mut self, missed: MissedRange, boot_ms: i64) {
         let reason = missed.reason.as_str();
-        self.around.metrics.missed_slots_total.with_label_values(&[reason]).inc_by(missed.slot_count());
+        self.context.metrics.missed_slots_total.with_label_values(&[reason]).inc_by(missed.slot_count());
         // Before clock synchronisation, slot numbers are relative to boot and meaningless to the
         // control plane.
         if self.clock.is_synced() {
@@ -257,21 +257,21 @@ impl<P: Prober> Engine<P> {
         }
     }
 
-    fn finished(&mut self, finished: Finished) {
+    fn handle_finished(&mut self, finished: CompletedCheck) {
         let now = self.now();
-        let Finished { ticket, outcome, row, bytes, undated } = finished;
-        if self.batcher.pending_rows() >= limits::ROWS_WAITING {
-            self.around
+        let CompletedCheck { ticket, outcome, row, encoded_len, undated } = finished;
+        if self.batcher.pending_rows() >= limits::MAX_PENDING_ROWS {
+            self.context
                 .metrics
                 .spool
-                .results_folded_total
-                .with_label_values(&[FOLDED_WAITING])
+                .results_dropped_total
+                .with_label_values(&[DROPPED_BUFFER_FULL])
                 .inc();
             self.schedule.handle_abandoned(ticket, MissedReason::Overload, now);
             return;
         }
 
-        self.batcher.handle_row(row, bytes, undated, now.boot_ms);
+        self.batcher.handle_row(row, encoded_len, undated, now.boot_ms);
         if self.schedule.is_urgent(ticket, outcome) {
             self.batcher.mark_urgent(now.boot_ms);
         }
@@ -279,136 +279,136 @@ impl<P: Prober> Engine<P> {
     }
 
     fn seal_if_due(&mut self, now: Now) {
-        let last = self.stop_is_final() && !self.batcher.is_empty();
-        let due = now.boot_ms >= self.batcher.next_seal_ms() || last;
-        if self.sealing.is_some() || !due {
+        let is_final_flush = self.is_drained() && !self.batcher.is_empty();
+        let is_due = now.boot_ms >= self.batcher.next_seal_ms() || is_final_flush;
+        if self.pending_seal.is_some() || !is_due {
             return;
         }
 
-        let dated = self.clock.is_synced();
-        let through = if dated { self.schedule.complete_through(now.control_ms) } else { None };
-        let forgotten = self.batcher.take_dropped_count();
-        self.around.metrics.missed_slots_forgotten_total.inc_by(forgotten);
+        let is_synced = self.clock.is_synced();
+        let through = if is_synced { self.schedule.complete_through(now.control_ms) } else { None };
+        let dropped_slots = self.batcher.take_dropped_count();
+        self.context.metrics.missed_slots_dropped_total.inc_by(dropped_slots);
         let drafts = self.batcher.take(through, now.boot_ms);
         if drafts.is_empty() {
             return;
         }
 
-        let set_version = self.set.as_ref().map_or(0, |(set, _)| set.version);
-        let request = SealRequest { drafts, set_version, now_ms: dated.then_some(now.control_ms) };
-        match self.around.spool.seal(request) {
-            Ok(answer) => self.sealing = Some(answer),
+        let set_version = self.active_set.as_ref().map_or(0, |(set, _)| set.version);
+        let request = SealRequest { drafts, set_version, now_ms: is_synced.then_some(now.control_ms) };
+        match self.context.spool.seal(request) {
+            Ok(reply) => self.pending_seal = Some(reply),
             // The spool thread is busy, so retry later.
             Err(request) => self.batcher.requeue(request.drafts, now.boot_ms),
         }
     }
 
-    fn sealed(&mut self, report: SealReport) {
-        self.sealing = None;
+    fn handle_sealed(&mut self, report: SealReport) {
+        self.pending_seal = None;
         let boot_ms = clock::boot_ms();
-        self.around.status.spool_failing.store(!report.missed.is_empty(), Relaxed);
+        self.context.status.spool_failing.store(!report.missed.is_empty(), Relaxed);
         for missed in report.missed {
             self.batcher.handle_missed(missed, boot_ms);
         }
     }
 
-    fn input(&mut self, input: Input) {
+    fn handle_input(&mut self, input: Input) {
         match input {
-            Input::Set(set, life) => self.take_set(set, life),
-            Input::Burst(burst) => self.take_burst(burst),
-            Input::Trial(trial, answers) => self.take_trial(trial, answers),
-            Input::Trace(order, answers) => self.take_trace(order, answers),
-            Input::Sample { sent_us, received_us, control_ms } => {
-                self.sample(sent_us, received_us, control_ms);
+            Input::AssignmentSet(set, age) => self.handle_assignment_set(set, age),
+            Input::Confirmation(round) => self.handle_confirmation(round),
+            Input::Trial(trial, reply_tx) => self.handle_trial(trial, reply_tx),
+            Input::Trace(order, reply_tx) => self.handle_trace(order, reply_tx),
+            Input::ClockSample { sent_us, received_us, control_ms } => {
+                self.handle_clock_sample(sent_us, received_us, control_ms);
             }
             Input::Revoked => {
                 warn!("this agent was revoked; its assignments are dropped");
-                self.drop_sets();
+                self.clear_assignments();
             }
             Input::Stop(done) => {
                 self.schedule.stop();
-                let bound = i64::try_from(limits::STOP_PROBES.as_millis()).unwrap_or(i64::MAX);
-                self.stopping = Some((done, clock::boot_ms().saturating_add(bound)));
+                let grace_ms = i64::try_from(limits::SHUTDOWN_GRACE_PERIOD.as_millis()).unwrap_or(i64::MAX);
+                self.shutdown = Some((done, clock::boot_ms().saturating_add(grace_ms)));
             }
         }
     }
 
     /// Schedules a confirmation round. Orders are ignored until the clock is synchronised, because
     /// their expiry can't be checked.
-    fn take_burst(&mut self, burst: ConfirmationRound) {
+    fn handle_confirmation(&mut self, round: ConfirmationRound) {
         if !self.clock.is_synced() {
             return;
         }
 
         let now = self.now();
-        let became = match self.schedule.handle_confirmation(burst, now) {
-            Ok(()) => BURST_TAKEN,
-            Err(ConfirmationError::NotHeld) if self.may_hold_soon() => {
-                self.bursts_waiting.push(burst);
+        let result_label = match self.schedule.handle_confirmation(round, now) {
+            Ok(()) => CONFIRMATION_ACCEPTED,
+            Err(ConfirmationError::NotHeld) if self.can_defer_confirmation() => {
+                self.deferred_confirmations.push(round);
                 return;
             }
-            Err(refusal) => {
-                let (ConfirmationRound { id, monitor, revision, .. }, reason) = (burst, refusal.as_str());
+            Err(error) => {
+                let (ConfirmationRound { id, monitor, revision, .. }, reason) = (round, error.as_str());
                 info!(burst = %id, %monitor, revision, reason, "dropped an order for confirmation checks");
                 reason
             }
         };
-        self.around.metrics.burst_orders_total.with_label_values(&[became]).inc();
+        self.context.metrics.confirmation_orders_total.with_label_values(&[result_label]).inc();
         self.drain_effects(now);
     }
 
-    fn may_hold_soon(&self) -> bool {
-        self.preparing.is_some() && self.bursts_waiting.len() < limits::BURSTS_WAITING
+    fn can_defer_confirmation(&self) -> bool {
+        self.preparing.is_some() && self.deferred_confirmations.len() < limits::MAX_DEFERRED_CONFIRMATIONS
     }
 
-    fn sample(&mut self, sent_us: i64, received_us: i64, control_ms: i64) {
-        let before = self.clock.offset_us();
+    fn handle_clock_sample(&mut self, sent_us: i64, received_us: i64, control_ms: i64) {
+        let old_offset = self.clock.offset_us();
         self.clock.handle_sample(sent_us, received_us, control_ms);
-        let Some(after) = self.clock.offset_us() else { return };
-        self.prober.handle_offset(after);
+        let Some(new_offset) = self.clock.offset_us() else { return };
+        self.prober.set_clock_offset(new_offset);
 
-        match before {
+        match old_offset {
             None => {
                 info!("control-plane time is known; the schedule starts");
-                self.schedule.reset(self.around.resume.clone());
+                self.schedule.reset(self.context.resume.clone());
                 self.apply_set();
                 self.persist();
             }
-            Some(before) if before.abs_diff(after) > CLOCK_JUMP_THRESHOLD_MS.unsigned_abs() * 1_000 => {
-                warn!(step_ms = (after - before) / 1_000, "control-plane time has stepped");
+            Some(old_offset) if old_offset.abs_diff(new_offset) > CLOCK_JUMP_THRESHOLD_MS.unsigned_abs() * 1_000 => {
+                warn!(step_ms = (new_offset - old_offset) / 1_000, "control-plane time has stepped");
                 self.persist();
             }
             Some(_) => {}
         }
     }
 
-    fn stop_is_final(&self) -> bool {
-        self.stopping.is_some() && self.schedule.in_flight().len() == 0
+    fn is_drained(&self) -> bool {
+        self.shutdown.is_some() && self.schedule.in_flight().len() == 0
     }
 
     /// Advances a graceful shutdown, abandoning checks that outlast the grace period. Returns
     /// `true` when shutdown is complete.
-    fn finish_stopping(&mut self, now: Now) -> bool {
-        let Some(bound_ms) = self.stopping.as_ref().map(|(_, bound_ms)| *bound_ms) else {
+    fn poll_shutdown(&mut self, now: Now) -> bool {
+        let Some(deadline_ms) = self.shutdown.as_ref().map(|(_, deadline_ms)| *deadline_ms) else {
             return false;
         };
-        if now.boot_ms >= bound_ms {
+        if now.boot_ms >= deadline_ms {
             let running: Vec<_> = self.schedule.in_flight().collect();
             for ticket in running {
                 self.schedule.handle_abandoned(ticket, MissedReason::Stopped, now);
             }
             self.drain_effects(now);
         }
-        if !self.stop_is_final() {
+        if !self.is_drained() {
             return false;
         }
 
         // Results that aren't on disk by this deadline are reported as missed after the next start.
-        let given_up = now.boot_ms >= bound_ms.saturating_add(STOP_SEAL_MS);
-        if given_up || (self.sealing.is_none() && self.batcher.is_empty()) {
+        let timed_out = now.boot_ms >= deadline_ms.saturating_add(SHUTDOWN_FLUSH_TIMEOUT_MS);
+        if timed_out || (self.pending_seal.is_none() && self.batcher.is_empty()) {
             self.persist();
-            if let Some((done, _)) = self.stopping.take() {
-                let _gone = done.send(());
+            if let Some((done, _)) = self.shutdown.take() {
+                let _result = done.send(());
             }
             return true;
         }
@@ -416,7 +416,7 @@ impl<P: Prober> Engine<P> {
     }
 
     fn persist_if_due(&mut self, now: Now) {
-        if now.boot_ms - self.persisted_ms >= limits::PERSIST_EVERY_MS {
+        if now.boot_ms - self.last_persisted_ms >= limits::PERSIST_INTERVAL_MS {
             self.persist();
         }
     }
@@ -424,10 +424,10 @@ impl<P: Prober> Engine<P> {
     /// Saves the clock offset and the assignment set's age in the background.
     fn persist(&mut self) {
         let boot_us = clock::boot_us();
-        self.persisted_ms = boot_us / 1_000;
-        let saved = self.clock.to_saved(self.around.boot_id, boot_us);
-        let life = self.set.as_ref().map(|(_, life)| life.at(self.around.boot_id, boot_us / 1_000));
-        let state_dir = self.around.state_dir.clone();
+        self.last_persisted_ms = boot_us / 1_000;
+        let saved = self.clock.to_saved(self.context.boot_id, boot_us);
+        let age = self.active_set.as_ref().map(|(_, age)| age.advanced_to(self.context.boot_id, boot_us / 1_000));
+        let state_dir = self.context.state_dir.clone();
 
         tokio::task::spawn_blocking(move || {
             if let Some(json) = saved.and_then(|saved| serde_json::to_vec(&saved).ok())
@@ -435,8 +435,8 @@ impl<P: Prober> Engine<P> {
             {
                 warn!(%error, "the clock's offset cannot be stored");
             }
-            if let Some(life) = life
-                && let Err(error) = store::save_life(&state_dir, &life)
+            if let Some(age) = age
+                && let Err(error) = store::save_age(&state_dir, &age)
             {
                 warn!(%error, "cannot store the used lifetime of the assignment set");
             }
@@ -445,18 +445,18 @@ impl<P: Prober> Engine<P> {
 }
 
 /// Waits for the spool thread's reply. Never resolves if no request is pending.
-async fn answered(sealing: &mut Option<oneshot::Receiver<SealReport>>) -> Option<SealReport> {
-    match sealing {
-        Some(answer) => answer.await.ok(),
+async fn wait_for_seal(pending_seal: &mut Option<oneshot::Receiver<SealReport>>) -> Option<SealReport> {
+    match pending_seal {
+        Some(reply) => reply.await.ok(),
         None => std::future::pending().await,
     }
 }
 
 /// Extra time allowed for spooling results after the shutdown grace period for checks.
-const STOP_SEAL_MS: i64 = 2_000;
+const SHUTDOWN_FLUSH_TIMEOUT_MS: i64 = 2_000;
 const OFFSET_FILE: &str = "clock.json";
 
 pub(crate) fn load_offset(state_dir: &std::path::Path) -> Option<SavedOffset> {
-    let json = durable::read(&state_dir.join(OFFSET_FILE), limits::SMALL_FILE_BYTES).ok()??;
+    let json = durable::read(&state_dir.join(OFFSET_FILE), limits::MAX_STATE_FILE_BYTES).ok()??;
     serde_json::from_slice(&json).ok()
 }

@@ -1,7 +1,7 @@
 //! Tests that the engine keeps running checks during background work.
 
 use super::*;
-use crate::assignments::HeldAssignment;
+use crate::assignments::VerifiedAssignment;
 use crate::probe::CheckId;
 use crate::spool;
 use hyperverge_agent_core::spool::SpoolLimits;
@@ -11,49 +11,49 @@ use std::collections::BTreeMap;
 use std::sync::{Condvar, Mutex};
 use uuid::Uuid;
 
-const NEW: u128 = 3_000;
+const NEW_MONITOR_COUNT: u128 = 3_000;
 /// Number of times the existing monitor must be checked while the new monitors are being prepared.
-const MEANWHILE: u32 = 3;
+const CHECKS_DURING_PREPARE: u32 = 3;
 /// A generous timeout that only expires if the test is stuck.
-const NEVER: Duration = Duration::from_secs(20);
+const TEST_TIMEOUT: Duration = Duration::from_secs(20);
 
 /// A prober that blocks preparation of the first new monitor until the existing monitor has been
 /// checked several more times.
 #[derive(Default)]
-struct Patient {
-    checks: Mutex<u32>,
+struct BlockingProber {
+    check_count: Mutex<u32>,
     checked: Condvar,
     /// Number of checks of the existing monitor that ran while preparation was blocked.
-    waited_for: Mutex<Option<u32>>,
-    prepared: Mutex<BTreeMap<String, u32>>,
+    checks_while_blocked: Mutex<Option<u32>>,
+    prepare_counts: Mutex<BTreeMap<String, u32>>,
 }
 
-impl Prober for Patient {
+impl Prober for BlockingProber {
     type Prepared = ();
 
     fn prepare(&self, spec: &MonitorSpec) {
-        *self.prepared.lock().expect("notes").entry(spec.name.clone()).or_default() += 1;
+        *self.prepare_counts.lock().expect("notes").entry(spec.name.clone()).or_default() += 1;
         if spec.name != "new-1" {
             return;
         }
-        let checks = self.checks.lock().expect("a number");
-        let wanted = *checks + MEANWHILE;
+        let checks = self.check_count.lock().expect("a number");
+        let target_count = *checks + CHECKS_DURING_PREPARE;
         let (checks, _) =
-            self.checked.wait_timeout_while(checks, NEVER, |n| *n < wanted).expect("a number");
-        *self.waited_for.lock().expect("notes") = Some(MEANWHILE + *checks - wanted);
+            self.checked.wait_timeout_while(checks, TEST_TIMEOUT, |n| *n < target_count).expect("a number");
+        *self.checks_while_blocked.lock().expect("notes") = Some(CHECKS_DURING_PREPARE + *checks - target_count);
     }
 
     async fn run(&self, (): &(), check: CheckId<'_>) -> Observation {
         if check.monitor_name == "old" {
-            *self.checks.lock().expect("a number") += 1;
+            *self.check_count.lock().expect("a number") += 1;
             self.checked.notify_all();
         }
         Observation::new(Outcome::Ok, None, "")
     }
 }
 
-fn held(monitor: u128, name: &str, interval_ms: i64) -> HeldAssignment {
-    HeldAssignment {
+fn test_assignment(monitor: u128, name: &str, interval_ms: i64) -> VerifiedAssignment {
+    VerifiedAssignment {
         monitor: Uuid::from_u128(monitor),
         revision: 1,
         anchor_ms: 0,
@@ -65,10 +65,10 @@ fn held(monitor: u128, name: &str, interval_ms: i64) -> HeldAssignment {
     }
 }
 
-fn set(version: u64, new: u128) -> Arc<HeldSet> {
-    let new = (1..=new).map(|id| held(id, &format!("new-{id}"), 3_600_000));
-    let assignments = std::iter::once(held(0, "old", 20)).chain(new).collect();
-    Arc::new(HeldSet {
+fn test_set(version: u64, new_count: u128) -> Arc<VerifiedSet> {
+    let new_assignments = (1..=new_count).map(|id| test_assignment(id, &format!("new-{id}"), 3_600_000));
+    let assignments = std::iter::once(test_assignment(0, "old", 20)).chain(new_assignments).collect();
+    Arc::new(VerifiedSet {
         version,
         issued_ms: 1,
         lifetime_ms: 3_600_000,
@@ -77,49 +77,49 @@ fn set(version: u64, new: u128) -> Arc<HeldSet> {
     })
 }
 
-async fn until(what: &str, mut is_so: impl FnMut() -> bool) {
-    let asking = async {
-        while !is_so() {
+async fn wait_until(description: &str, mut condition: impl FnMut() -> bool) {
+    let poll = async {
+        while !condition() {
             tokio::time::sleep(Duration::from_millis(5)).await;
         }
     };
-    tokio::time::timeout(NEVER, asking).await.unwrap_or_else(|_| panic!("never: {what}"));
+    tokio::time::timeout(TEST_TIMEOUT, poll).await.unwrap_or_else(|_| panic!("never: {description}"));
 }
 
 #[tokio::test]
-async fn a_set_of_thousands_is_prepared_beside_the_checks_that_are_due() {
+async fn checks_keep_running_while_large_set_is_prepared() {
     let state = tempfile::tempdir().expect("a directory");
     spool::create(state.path()).expect("made");
     let boot_id = clock::kernel_boot_id();
     let (metrics, status) = (Arc::new(Metrics::new()), Arc::new(Status::default()));
     let key = ed25519_dalek::SigningKey::from_bytes(&[7; 32]);
     let limits = SpoolLimits { bytes: 64 * 1024 * 1024, age_ms: 3_600_000 };
-    let (spool, found) =
+    let (spool, recovered) =
         Spool::open(state.path(), limits, key.into(), boot_id, metrics.clone()).expect("a spool");
-    let around = Surroundings {
+    let context = EngineContext {
         state_dir: state.path().to_owned(),
         boot_id,
         spool: spool.clone(),
-        resume: found.resume,
+        resume: recovered.resume,
         metrics,
         status: status.clone(),
-        caps: ConcurrencyLimits { in_flight: 100, per_target: 100 },
+        concurrency: ConcurrencyLimits { in_flight: 100, per_target: 100 },
     };
 
-    let prober = Arc::new(Patient::default());
+    let prober = Arc::new(BlockingProber::default());
     let (inputs, received) = mpsc::channel(8);
-    let engine = tokio::spawn(Engine::new(around, prober.clone()).run(received));
-    let send = async |version, new| {
-        let life = Life::begin(version, boot_id, clock::boot_ms());
-        inputs.send(Input::Set(set(version, new), life)).await.expect("the engine");
+    let engine = tokio::spawn(Engine::new(context, prober.clone()).run(received));
+    let send = async |version, new_count| {
+        let age = SetAge::new(version, boot_id, clock::boot_ms());
+        inputs.send(Input::AssignmentSet(test_set(version, new_count), age)).await.expect("the engine");
     };
 
     send(1, 0).await;
-    until("a check", || *prober.checks.lock().expect("a number") > 0).await;
-    send(2, NEW).await;
+    wait_until("a check", || *prober.check_count.lock().expect("a number") > 0).await;
+    send(2, NEW_MONITOR_COUNT).await;
     // This set arrives while the previous set is being prepared, and removes half of its monitors.
-    send(3, NEW / 2).await;
-    until("the last set is in force", || status.set_version.load(Relaxed) == 3).await;
+    send(3, NEW_MONITOR_COUNT / 2).await;
+    wait_until("the last set is in force", || status.set_version.load(Relaxed) == 3).await;
 
     let (done, stopped) = oneshot::channel();
     inputs.send(Input::Stop(done)).await.expect("the engine");
@@ -127,9 +127,9 @@ async fn a_set_of_thousands_is_prepared_beside_the_checks_that_are_due() {
     engine.await.expect("no panic");
     spool.shut_down().await;
 
-    let waited_for = prober.waited_for.lock().expect("notes").expect("prepared");
-    assert!(waited_for >= MEANWHILE, "{waited_for} checks were made meanwhile");
-    let prepared = prober.prepared.lock().expect("notes");
-    assert_eq!(prepared.len() as u128, NEW + 1);
-    assert!(prepared.values().all(|times| *times == 1), "what stays is kept: {prepared:?}");
+    let checks_while_blocked = prober.checks_while_blocked.lock().expect("notes").expect("prepared");
+    assert!(checks_while_blocked >= CHECKS_DURING_PREPARE, "{checks_while_blocked} checks were made meanwhile");
+    let prepared = prober.prepare_counts.lock().expect("notes");
+    assert_eq!(prepared.len() as u128, NEW_MONITOR_COUNT + 1);
+    assert!(prepared.values().all(|count| *count == 1), "what stays is kept: {prepared:?}");
 }

@@ -8,25 +8,25 @@ use tokio::sync::mpsc;
 impl<P: Prober> Engine<P> {
     /// Starts a traceroute. Every unexpired order gets a response, even if the traceroute can't
     /// run.
-    pub(super) fn take_trace(&mut self, order: TraceOrder, answers: mpsc::Sender<Body>) {
+    pub(super) fn handle_trace(&mut self, order: TraceOrder, reply_tx: mpsc::Sender<Body>) {
         if self.clock.is_synced() && self.now().control_ms >= order.expires_ms {
             return;
         }
-        let place = self.traces.clone().try_acquire_owned();
+        let permit = self.trace_permits.clone().try_acquire_owned();
         let prober = self.prober.clone();
         tokio::spawn(async move {
-            let traced = match (&place, order.address.parse()) {
+            let result = match (&permit, order.address.parse()) {
                 (Ok(_), Ok(address)) => prober.trace(address).await,
                 (Err(_), _) => Err("the agent is busy with other traces".to_owned()),
                 (_, Err(_)) => Err("the agent cannot read the address".to_owned()),
             };
-            drop(place);
+            drop(permit);
             let end = TraceEnd::NotTraced.into();
-            let mut answer =
-                traced.unwrap_or_else(|message| TraceAnswer { end, message, ..Default::default() });
-            answer.trace_id = order.trace_id;
+            let mut response =
+                result.unwrap_or_else(|message| TraceAnswer { end, message, ..Default::default() });
+            response.trace_id = order.trace_id;
             // Sending only fails if the agent is shutting down.
-            let _gone = answers.send(Body::Trace(answer)).await;
+            let _result = reply_tx.send(Body::Trace(response)).await;
         });
     }
 }

@@ -1,8 +1,8 @@
 //! Test runs: one-off checks of unsaved monitors, which bypass the schedule and the spool.
 
 use super::{Engine, set};
-use crate::assignments::{HeldAssignment, Trial};
-use crate::clock::Moment;
+use crate::assignments::{VerifiedAssignment, Trial};
+use crate::clock::ClockReading;
 use crate::rows::{self, Timing};
 use crate::runner::{self, Prober};
 use bytes::Bytes;
@@ -16,17 +16,17 @@ use tracing::warn;
 impl<P: Prober> Engine<P> {
     /// Starts a test run. If too many are already running, the order is dropped and the control
     /// plane reports that it got no response.
-    pub(super) fn take_trial(&mut self, trial: Trial, answers: mpsc::Sender<Body>) {
+    pub(super) fn handle_trial(&mut self, trial: Trial, reply_tx: mpsc::Sender<Body>) {
         let Trial { id, region, spec_json, traceparent, expires_ms, preview } = trial;
         if self.clock.is_synced() && self.now().control_ms >= expires_ms {
             return;
         }
-        let Ok(place) = self.trials.clone().try_acquire_owned() else {
+        let Ok(permit) = self.trial_permits.clone().try_acquire_owned() else {
             warn!(trial = %id, "too many checks of unsaved monitors are under way; this one is dropped");
             return;
         };
 
-        let held = HeldAssignment {
+        let assignment = VerifiedAssignment {
             monitor: id,
             revision: 0,
             anchor_ms: 0,
@@ -37,29 +37,29 @@ impl<P: Prober> Engine<P> {
             traceparent,
         };
         let offset_us = self.clock.offset_us().unwrap_or(0);
-        let previewing = self.prober.previewing().filter(|_| preview);
-        let prober = previewing.map_or_else(|| self.prober.clone(), Arc::new);
+        let preview_prober = self.prober.with_previews().filter(|_| preview);
+        let prober = preview_prober.map_or_else(|| self.prober.clone(), Arc::new);
 
         tokio::spawn(async move {
-            let _place = place;
-            let (with, region): (_, Arc<str>) = (prober.clone(), region.into());
-            let prepared = spawn_blocking(move || set::prepare(&*with, &held, &region)).await;
+            let _permit = permit;
+            let (task_prober, region): (_, Arc<str>) = (prober.clone(), region.into());
+            let prepared = spawn_blocking(move || set::prepare(&*task_prober, &assignment, &region)).await;
             let Ok((check, _)) = prepared else { return };
 
-            let dated = |moment: Moment| moment.boot_us.saturating_add(offset_us);
-            let started_us = dated(Moment::now());
-            let mut seen = runner::check(&*prober, &check, 0, None).await;
-            let ended_us = dated(Moment::now());
+            let to_control_us = |reading: ClockReading| reading.boot_us.saturating_add(offset_us);
+            let started_us = to_control_us(ClockReading::now());
+            let mut observation = runner::run_check(&*prober, &check, 0, None).await;
+            let ended_us = to_control_us(ClockReading::now());
 
-            let (due_us, burst) = (started_us, None);
+            let (due_us, confirmation) = (started_us, None);
             let timing =
-                Timing { monitor: id, revision: 0, slot: 0, due_us, burst, started_us, ended_us };
+                Timing { monitor: id, revision: 0, slot: 0, due_us, confirmation, started_us, ended_us };
             let trial_id = Bytes::copy_from_slice(id.as_bytes());
-            let preview = seen.preview.take().map(|preview| *preview);
-            let row = rows::row(timing, seen, check.trace_seed()).encode_to_vec().into();
-            let answer = TrialAnswer { trial_id, row, preview };
+            let preview = observation.preview.take().map(|preview| *preview);
+            let row = rows::build_row(timing, observation, check.trace_seed()).encode_to_vec().into();
+            let response = TrialAnswer { trial_id, row, preview };
             // Sending only fails if the agent is shutting down.
-            let _gone = answers.send(Body::Trial(answer)).await;
+            let _result = reply_tx.send(Body::Trial(response)).await;
         });
     }
 }

@@ -12,66 +12,66 @@ use tokio::sync::Notify;
 
 /// Tracks the checks spawned in one scheduler tick until each has been polled.
 #[derive(Debug, Default)]
-pub(crate) struct Turn {
+pub(crate) struct Tick {
     shared: Arc<Shared>,
-    begun: bool,
+    has_spawned: bool,
 }
 
 #[derive(Debug, Default)]
 struct Shared {
     /// Number of spawned checks that haven't been polled yet.
-    waiting: AtomicUsize,
-    longest_us: AtomicU64,
-    over: Notify,
+    pending: AtomicUsize,
+    max_delay_us: AtomicU64,
+    all_polled: Notify,
 }
 
 /// Held by a spawned check until its first poll. Dropping the guard also releases the tick.
 #[derive(Debug)]
-pub(crate) struct Waiting {
+pub(crate) struct SpawnGuard {
     shared: Arc<Shared>,
-    since: Instant,
+    spawned_at: Instant,
 }
 
-impl Turn {
+impl Tick {
     /// Registers a check that was spawned at `now`.
-    pub(crate) fn start(&mut self, now: Instant) -> Waiting {
-        self.begun = true;
-        self.shared.waiting.fetch_add(1, Ordering::Relaxed);
-        Waiting { shared: self.shared.clone(), since: now }
+    pub(crate) fn track_spawn(&mut self, now: Instant) -> SpawnGuard {
+        self.has_spawned = true;
+        self.shared.pending.fetch_add(1, Ordering::Relaxed);
+        SpawnGuard { shared: self.shared.clone(), spawned_at: now }
     }
 
     /// Returns `true` if any spawned check hasn't been polled yet.
-    pub(crate) fn is_under_way(&self) -> bool {
-        self.shared.waiting.load(Ordering::Acquire) > 0
+    pub(crate) fn is_in_progress(&self) -> bool {
+        self.shared.pending.load(Ordering::Acquire) > 0
     }
 
     /// Waits until every spawned check has been polled.
-    pub(crate) async fn over(&self) {
-        while self.is_under_way() {
-            self.shared.over.notified().await;
+    pub(crate) async fn wait_until_polled(&self) {
+        while self.is_in_progress() {
+            self.shared.all_polled.notified().await;
         }
     }
 
     /// Ends the tick and returns its duration, or `None` if it spawned no checks.
-    pub(crate) fn end(&mut self) -> Option<Duration> {
-        let longest_us = self.shared.longest_us.swap(0, Ordering::Relaxed);
-        std::mem::take(&mut self.begun).then_some(Duration::from_micros(longest_us))
+    pub(crate) fn finish(&mut self) -> Option<Duration> {
+        let longest_us = self.shared.max_delay_us.swap(0, Ordering::Relaxed);
+        std::mem::take(&mut self.has_spawned).then_some(Duration::from_micros(longest_us))
     }
 }
 
-impl Waiting {
+impl SpawnGuard {
     /// Records that the check was first polled at `now`.
-    pub(crate) fn end(self, now: Instant) {
-        let waited = now.saturating_duration_since(self.since).as_micros();
+    pub(crate) fn mark_polled(self, now: Instant) {
+        let waited = now.saturating_duration_since(self.spawned_at).as_micros();
         let waited = u64::try_from(waited).unwrap_or(u64::MAX);
-        self.shared.longest_us.fetch_max(waited, Ordering::Relaxed);
+        self.shared.max_delay_us.fetch_max(waited, Ordering::Relaxed);
     }
 }
 
-impl Drop for Waiting {
+impl Drop for SpawnGuard {
     fn drop(&mut self) {
-        if self.shared.waiting.fetch_sub(1, Ordering::AcqRel) == 1 {
-            self.shared.over.notify_one();
+        if self.shared.pending.fetch_sub(1, Ordering::AcqRel) == 1 {
+            self.shared.all_polled.notify_one();
         }
     }
 }
@@ -83,20 +83,20 @@ mod tests {
     use futures_util::FutureExt;
 
     #[test]
-    fn a_turn_lasts_until_the_last_check_was_run_and_is_as_long_as_the_longest_wait() {
-        let began = clock::monotonic();
-        let mut turn = Turn::default();
-        assert_eq!(turn.end(), None, "nothing was started");
-        let [first, second, third] = [(); 3].map(|()| turn.start(began));
-        second.end(began + Duration::from_millis(7));
-        first.end(began + Duration::from_millis(2));
-        assert!(turn.is_under_way() && turn.over().now_or_never().is_none());
+    fn tick_waits_for_all_checks_and_reports_longest_delay() {
+        let start = clock::monotonic();
+        let mut tick = Tick::default();
+        assert_eq!(tick.finish(), None, "nothing was started");
+        let [first, second, third] = [(); 3].map(|()| tick.track_spawn(start));
+        second.mark_polled(start + Duration::from_millis(7));
+        first.mark_polled(start + Duration::from_millis(2));
+        assert!(tick.is_in_progress() && tick.wait_until_polled().now_or_never().is_none());
         // Dropping a check that was never polled must also end the tick.
         drop(third);
-        assert!(turn.over().now_or_never().is_some());
-        assert_eq!(turn.end(), Some(Duration::from_millis(7)));
-        assert_eq!(turn.end(), None);
-        turn.start(began).end(began);
-        assert_eq!(turn.end(), Some(Duration::ZERO), "what was before does not count");
+        assert!(tick.wait_until_polled().now_or_never().is_some());
+        assert_eq!(tick.finish(), Some(Duration::from_millis(7)));
+        assert_eq!(tick.finish(), None);
+        tick.track_spawn(start).mark_polled(start);
+        assert_eq!(tick.finish(), Some(Duration::ZERO), "what was before does not count");
     }
 }

@@ -5,7 +5,7 @@ use super::tls::TlsSetupError;
 use super::{quic, websocket};
 use crate::clock;
 use crate::config::{self, Config};
-use crate::identity::Enrolled;
+use crate::identity::ActiveEnrollment;
 use crate::key::AgentKey;
 use ed25519_dalek::{SigningKey, VerifyingKey};
 use futures_util::StreamExt;
@@ -25,9 +25,9 @@ pub enum ConnectError {
     #[error("cannot open a UDP socket: {0}")]
     Socket(std::io::Error),
     #[error("no answer from {peer} over UDP")]
-    NoAnswer { peer: SocketAddr },
+    NoResponse { peer: SocketAddr },
     #[error("{peer} shows a key that the enrolment does not pin")]
-    WrongPin { peer: String },
+    PinMismatch { peer: String },
     #[error("the handshake with {peer} failed: {rule}")]
     Handshake { peer: String, rule: String },
     #[error("no WebSocket at {url}: {cause}")]
@@ -37,17 +37,17 @@ pub enum ConnectError {
     #[error(transparent)]
     Tls(#[from] TlsSetupError),
     #[error("no addresses to try")]
-    Nothing,
+    NoAddresses,
     #[error("{}", .0.iter().map(ToString::to_string).collect::<Vec<_>>().join("; "))]
-    Several(Vec<Self>),
+    Multiple(Vec<Self>),
 }
 
 impl ConnectError {
     /// Returns `true` if any peer presented a key that isn't pinned.
-    pub fn has_wrong_pin(&self) -> bool {
+    pub fn has_pin_mismatch(&self) -> bool {
         match self {
-            Self::Several(all) => all.iter().any(Self::has_wrong_pin),
-            other => matches!(other, Self::WrongPin { .. }),
+            Self::Multiple(errors) => errors.iter().any(Self::has_pin_mismatch),
+            other => matches!(other, Self::PinMismatch { .. }),
         }
     }
 }
@@ -56,7 +56,7 @@ impl ConnectError {
 pub struct Link {
     pub route: Route,
     pub stream: Box<dyn Stream>,
-    pub carrier: Carrier,
+    pub transport: LinkTransport,
 }
 
 impl std::fmt::Debug for Link {
@@ -67,14 +67,14 @@ impl std::fmt::Debug for Link {
 
 /// The underlying transport of a [`Link`].
 #[derive(Debug)]
-pub enum Carrier {
+pub enum LinkTransport {
     Quic { connection: quinn::Connection, endpoint: quinn::Endpoint },
     WebSocket(RelayHandle),
 }
 
-impl Carrier {
+impl LinkTransport {
     /// Returns the total number of packets received.
-    pub(super) fn packets(&self) -> u64 {
+    pub(super) fn packets_received(&self) -> u64 {
         match self {
             Self::Quic { connection, .. } => connection.stats().udp_rx.datagrams,
             Self::WebSocket(pump) => pump.received_count(),
@@ -82,7 +82,7 @@ impl Carrier {
     }
 
     /// Returns the gateway's address, if connected directly.
-    pub(super) fn peer(&self) -> Option<SocketAddr> {
+    pub(super) fn peer_addr(&self) -> Option<SocketAddr> {
         match self {
             Self::Quic { connection, .. } => Some(connection.remote_address()),
             Self::WebSocket(_) => None,
@@ -93,7 +93,7 @@ impl Carrier {
     pub async fn close(self) {
         if let Self::Quic { connection, endpoint } = self {
             connection.close(quinn::VarInt::from_u32(0), b"");
-            let _late = tokio::time::timeout(crate::limits::FLUSH, endpoint.wait_idle()).await;
+            let _result = tokio::time::timeout(crate::limits::FLUSH_TIMEOUT, endpoint.wait_idle()).await;
         }
     }
 }
@@ -108,29 +108,29 @@ pub struct Connector {
 
 impl Connector {
     /// Creates a connector that authenticates with `key` and trusts the enrolment's pinned keys.
-    pub fn new(config: &Config, key: AgentKey, enrolled: &Enrolled) -> Self {
-        Self { key: key.signing, pins: enrolled.pins.clone(), settings: config.link.clone() }
+    pub fn new(config: &Config, key: AgentKey, enrolment: &ActiveEnrollment) -> Self {
+        Self { key: key.signing_key, pins: enrolment.pins.clone(), settings: config.link.clone() }
     }
 
     /// Races `attempts` and returns the first link to connect. QUIC attempts skip `excluded_peer`.
     pub async fn connect(
         &self,
         attempts: Vec<Attempt>,
-        skip: Option<SocketAddr>,
+        excluded_peer: Option<SocketAddr>,
     ) -> Result<Link, ConnectError> {
-        let open = |Attempt { route, delay_ms: after_ms }| {
-            (Duration::from_millis(after_ms.unsigned_abs()), self.open(route, skip))
+        let open = |Attempt { route, delay_ms }| {
+            (Duration::from_millis(delay_ms.unsigned_abs()), self.open(route, excluded_peer))
         };
         race(attempts.into_iter().map(open).collect()).await
     }
 
     /// Connects using a single route.
-    pub async fn open(&self, route: Route, skip: Option<SocketAddr>) -> Result<Link, ConnectError> {
-        let (stream, carrier) = match &route {
-            Route::Quic(address) => quic::connect(self, address, skip).await?,
+    pub async fn open(&self, route: Route, excluded_peer: Option<SocketAddr>) -> Result<Link, ConnectError> {
+        let (stream, transport) = match &route {
+            Route::Quic(address) => quic::connect(self, address, excluded_peer).await?,
             Route::WebSocket(url) => websocket::connect(self, url).await?,
         };
-        Ok(Link { route, stream, carrier })
+        Ok(Link { route, stream, transport })
     }
 }
 
@@ -139,26 +139,26 @@ impl Connector {
 pub(super) async fn race<T>(
     attempts: Vec<(Duration, impl Future<Output = Result<T, ConnectError>>)>,
 ) -> Result<T, ConnectError> {
-    let began = clock::monotonic();
-    let mut waiting = attempts.into_iter().peekable();
+    let start = clock::monotonic();
+    let mut pending = attempts.into_iter().peekable();
     let (mut running, mut errors) = (FuturesUnordered::new(), Vec::new());
-    while waiting.peek().is_some() || !running.is_empty() {
-        let delay = waiting.peek().map(|(delay, _)| *delay);
-        let left = delay.filter(|_| !running.is_empty()).unwrap_or_default();
+    while pending.peek().is_some() || !running.is_empty() {
+        let delay = pending.peek().map(|(delay, _)| *delay);
+        let start_after = delay.filter(|_| !running.is_empty()).unwrap_or_default();
         tokio::select! {
             biased;
-            Some(ended) = running.next() => match ended {
+            Some(result) = running.next() => match result {
                 Ok(connected) => return Ok(connected),
                 Err(error) => errors.push(error),
             },
-            () = tokio::time::sleep_until((began + left).into()), if delay.is_some() => {
-                running.extend(waiting.next().map(|(_, attempt)| attempt));
+            () = tokio::time::sleep_until((start + start_after).into()), if delay.is_some() => {
+                running.extend(pending.next().map(|(_, attempt)| attempt));
             }
         }
     }
 
     match errors.len() {
-        0 | 1 => Err(errors.pop().unwrap_or(ConnectError::Nothing)),
-        _ => Err(ConnectError::Several(errors)),
+        0 | 1 => Err(errors.pop().unwrap_or(ConnectError::NoAddresses)),
+        _ => Err(ConnectError::Multiple(errors)),
     }
 }

@@ -5,12 +5,12 @@
 
 use super::connect::Link;
 use super::frames::LinkIoError;
-use super::search::{self, Search};
+use super::search::{self, RouteSearch};
 use super::task::LinkTask;
-use super::wires::{Received, Wires};
+use super::wires::{ReceivedFrame, Connection};
 use crate::engine::Input;
 use crate::probe::capabilities;
-use crate::spool::Acknowledged;
+use crate::spool::BatchAcknowledgement;
 use crate::{clock, limits};
 use bytes::Bytes;
 use hyperverge_agent_core::Lane;
@@ -28,166 +28,166 @@ use tokio_util::sync::CancellationToken;
 use tracing::{debug, error, info};
 
 /// Maximum time that the loop sleeps between iterations.
-const TICK_MS: i64 = 1_000;
+const MAX_SLEEP_MS: i64 = 1_000;
 
 /// The reason that a connection ended.
 #[derive(Debug, thiserror::Error)]
-pub(super) enum Ended {
+pub(super) enum CloseReason {
     #[error(transparent)]
-    BySession(DisconnectReason),
+    Session(DisconnectReason),
     #[error(transparent)]
     Io(#[from] LinkIoError),
     #[error("another route has answered")]
-    Moved(Box<Link>, Option<Stall>),
+    Migrated(Box<Link>, Option<Stall>),
     #[error("the engine is gone")]
-    EngineGone,
+    EngineStopped,
     #[error("stopped")]
     Stopped,
 }
 
-enum Woken {
-    Frame(Option<Received>),
-    Sealed,
-    Answer(agent_frame::Body),
-    Found(Box<Link>, Option<Stall>),
-    Leaving(oneshot::Sender<bool>),
+enum Wakeup {
+    Frame(Option<ReceivedFrame>),
+    BatchSealed,
+    EngineReply(agent_frame::Body),
+    RouteFound(Box<Link>, Option<Stall>),
+    HandoverRequested(oneshot::Sender<bool>),
     Stop,
-    Time,
+    Timer,
 }
 
 impl LinkTask {
     /// Runs a session over `link` until it ends.
-    pub(super) async fn drive(&mut self, link: Link, stop: &CancellationToken) -> Ended {
-        let mut wires = Wires::start(link);
+    pub(super) async fn drive(&mut self, link: Link, stop: &CancellationToken) -> CloseReason {
+        let mut conn = Connection::start(link);
         self.session.handle_connected(clock::boot_ms());
-        let Err(ended) = self.converse(&mut wires, stop).await;
+        let Err(reason) = self.run_event_loop(&mut conn, stop).await;
 
         self.session.handle_disconnected();
-        self.spool.set_session(false);
+        self.spool.set_connected(false);
         self.status.link().session = None;
         self.metrics.link_up.set(0);
-        let closing = tokio::spawn(wires.close());
-        if matches!(ended, Ended::Stopped) {
+        let closing = tokio::spawn(conn.close());
+        if matches!(reason, CloseReason::Stopped) {
             let _closed = closing.await;
         }
-        ended
+        reason
     }
 
-    async fn converse(
+    async fn run_event_loop(
         &mut self,
-        wires: &mut Wires,
+        conn: &mut Connection,
         stop: &CancellationToken,
-    ) -> Result<std::convert::Infallible, Ended> {
-        let (mut stopping_ms, mut search) = (None, None);
+    ) -> Result<std::convert::Infallible, CloseReason> {
+        let (mut shutdown_deadline_ms, mut search) = (None, None);
         loop {
-            let blocked = self.do_effects(wires).await?;
-            let waiting = self.note_waiting();
-            if let Some(until_ms) = stopping_ms {
-                if waiting == 0 || clock::boot_ms() >= until_ms || !self.session.is_established() {
+            let blocked = self.drain_effects(conn).await?;
+            let unacked = self.update_unacked_count();
+            if let Some(deadline_ms) = shutdown_deadline_ms {
+                if unacked == 0 || clock::boot_ms() >= deadline_ms || !self.session.is_established() {
                     let goodbye = Goodbye { reason: "stopped".to_owned() };
-                    let _full = wires.post(agent_frame::Body::Goodbye(goodbye));
-                    return Err(Ended::Stopped);
+                    let _result = conn.send(agent_frame::Body::Goodbye(goodbye));
+                    return Err(CloseReason::Stopped);
                 }
             } else {
-                let stall = wires.stall();
-                self.search(&mut search, (&wires.route, wires.carrier.peer()), stall);
+                let stall = conn.stall();
+                self.update_route_search(&mut search, (&conn.route, conn.transport.peer_addr()), stall);
             }
 
-            match self.woken(wires, &mut search, stop, stopping_ms, blocked).await {
-                Woken::Frame(frame) => {
-                    let (frame, at_us) = frame.ok_or(LinkIoError::Closed)?;
-                    self.received_us = at_us;
-                    self.handle_frame(frame?, wires).await?;
+            match self.next_wakeup(conn, &mut search, stop, shutdown_deadline_ms, blocked).await {
+                Wakeup::Frame(frame) => {
+                    let (frame, received_us) = frame.ok_or(LinkIoError::Closed)?;
+                    self.received_us = received_us;
+                    self.handle_frame(frame?, conn).await?;
                 }
-                Woken::Sealed => self.note_sealed(),
-                Woken::Answer(answer) => wires.post(answer)?,
-                Woken::Found(link, stall) => return Err(Ended::Moved(link, stall)),
-                Woken::Leaving(asker) if self.may_leave && self.session.is_established() => {
-                    self.leaving = Some(asker);
-                    wires.post(agent_frame::Body::Leaving(Leaving {}))?;
+                Wakeup::BatchSealed => self.queue_new_batches(),
+                Wakeup::EngineReply(reply) => conn.send(reply)?,
+                Wakeup::RouteFound(link, stall) => return Err(CloseReason::Migrated(link, stall)),
+                Wakeup::HandoverRequested(reply_tx) if self.supports_handover && self.session.is_established() => {
+                    self.handover_reply = Some(reply_tx);
+                    conn.send(agent_frame::Body::Leaving(Leaving {}))?;
                 }
-                Woken::Stop => {
-                    self.note_sealed();
-                    let bound = i64::try_from(limits::STOP_LINK.as_millis()).unwrap_or(i64::MAX);
-                    stopping_ms = Some(clock::boot_ms().saturating_add(bound));
+                Wakeup::Stop => {
+                    self.queue_new_batches();
+                    let grace_ms = i64::try_from(limits::SHUTDOWN_ACK_TIMEOUT.as_millis()).unwrap_or(i64::MAX);
+                    shutdown_deadline_ms = Some(clock::boot_ms().saturating_add(grace_ms));
                     search = None;
                 }
-                Woken::Leaving(_) | Woken::Time => {}
+                Wakeup::HandoverRequested(_) | Wakeup::Timer => {}
             }
             self.session.handle_timeout(clock::boot_ms());
         }
     }
 
-    async fn woken(
+    async fn next_wakeup(
         &mut self,
-        wires: &mut Wires,
-        search: &mut Option<Search>,
+        conn: &mut Connection,
+        search: &mut Option<RouteSearch>,
         stop: &CancellationToken,
-        stopping_ms: Option<i64>,
+        shutdown_deadline_ms: Option<i64>,
         blocked: bool,
-    ) -> Woken {
+    ) -> Wakeup {
         let now = clock::boot_ms();
-        let wake = self.session.next_wakeup(now).into_iter().chain(stopping_ms).min();
-        let wait = wake.map_or(TICK_MS, |at| at.saturating_sub(now)).clamp(0, TICK_MS);
+        let wake = self.session.next_wakeup(now).into_iter().chain(shutdown_deadline_ms).min();
+        let wait = wake.map_or(MAX_SLEEP_MS, |at| at.saturating_sub(now)).clamp(0, MAX_SLEEP_MS);
         let wait = Duration::from_millis(wait.unsigned_abs());
         tokio::select! {
-            frame = wires.received.recv() => Woken::Frame(frame),
-            changed = self.numbers.changed() => {
-                if changed.is_err() { Woken::Time } else { Woken::Sealed }
+            frame = conn.incoming.recv() => Wakeup::Frame(frame),
+            changed = self.spool_numbers.changed() => {
+                if changed.is_err() { Wakeup::Timer } else { Wakeup::BatchSealed }
             }
-            Some(answer) = self.answers.1.recv(), if self.session.is_established() => {
-                Woken::Answer(answer)
+            Some(reply) = self.replies.1.recv(), if self.session.is_established() => {
+                Wakeup::EngineReply(reply)
             }
-            _ = wires.outgoing.reserve_many(limits::FRAMES_RESERVED + 1), if blocked => Woken::Time,
-            found = search::found(search) => {
-                found.map_or(Woken::Time, |(link, stall)| Woken::Found(Box::new(link), stall))
+            _ = conn.outgoing.reserve_many(limits::SEND_QUEUE_RESERVE + 1), if blocked => Wakeup::Timer,
+            found = search::wait_for_route(search) => {
+                found.map_or(Wakeup::Timer, |(link, stall)| Wakeup::RouteFound(Box::new(link), stall))
             }
-            Some(asker) = self.leave_requests.recv() => Woken::Leaving(asker),
-            () = stop.cancelled(), if stopping_ms.is_none() => Woken::Stop,
-            () = tokio::time::sleep(wait) => Woken::Time,
+            Some(reply_tx) = self.handover_requests.recv() => Wakeup::HandoverRequested(reply_tx),
+            () = stop.cancelled(), if shutdown_deadline_ms.is_none() => Wakeup::Stop,
+            () = tokio::time::sleep(wait) => Wakeup::Timer,
         }
     }
 
     /// Queues any newly spooled batches in the session.
-    pub(super) fn note_sealed(&mut self) {
-        let numbers = *self.numbers.borrow_and_update();
+    pub(super) fn queue_new_batches(&mut self) {
+        let numbers = *self.spool_numbers.borrow_and_update();
         for lane in Lane::ALL {
-            for number in self.seen.of(lane)..numbers.of(lane) {
+            for number in self.next_to_queue.get(lane)..numbers.get(lane) {
                 self.session.handle_sealed(lane, number);
             }
         }
-        self.seen.live = self.seen.live.max(numbers.live);
-        self.seen.backlog = self.seen.backlog.max(numbers.backlog);
+        self.next_to_queue.live = self.next_to_queue.live.max(numbers.live);
+        self.next_to_queue.backlog = self.next_to_queue.backlog.max(numbers.backlog);
     }
 
     /// Publishes the number of unacknowledged batches to the agent's status, and returns it.
-    pub(super) fn note_waiting(&self) -> usize {
-        let waiting = Lane::ALL.into_iter().map(|lane| self.session.unacked_count(lane)).sum();
-        self.status.link().waiting_batches = waiting;
-        waiting
+    pub(super) fn update_unacked_count(&self) -> usize {
+        let unacked = Lane::ALL.into_iter().map(|lane| self.session.unacked_count(lane)).sum();
+        self.status.link().waiting_batches = unacked;
+        unacked
     }
 
     /// Performs all of the session's pending effects. Returns `true` if the send queue has no room
     /// for more batches.
-    async fn do_effects(&mut self, wires: &mut Wires) -> Result<bool, Ended> {
+    async fn drain_effects(&mut self, conn: &mut Connection) -> Result<bool, CloseReason> {
         loop {
-            let room = wires.outgoing.capacity() > limits::FRAMES_RESERVED;
-            let Some(effect) = self.session.poll_effect(clock::boot_ms(), room) else {
-                return Ok(!room);
+            let has_capacity = conn.outgoing.capacity() > limits::SEND_QUEUE_RESERVE;
+            let Some(effect) = self.session.poll_effect(clock::boot_ms(), has_capacity) else {
+                return Ok(!has_capacity);
             };
-            self.do_effect(effect, wires).await?;
+            self.apply_effect(effect, conn).await?;
         }
     }
 
-    async fn do_effect(&mut self, effect: Effect, wires: &mut Wires) -> Result<(), Ended> {
+    async fn apply_effect(&mut self, effect: Effect, conn: &mut Connection) -> Result<(), CloseReason> {
         match effect {
-            Effect::SendHello { boot_ms } => Ok(wires.post(self.hello(boot_ms))?),
-            Effect::SendHeartbeat { boot_ms } => Ok(wires.post(self.heartbeat(boot_ms))?),
-            Effect::SendBatch { lane, number } => self.send_batch(lane, number, wires).await,
+            Effect::SendHello { boot_ms } => Ok(conn.send(self.hello(boot_ms))?),
+            Effect::SendHeartbeat { boot_ms } => Ok(conn.send(self.heartbeat(boot_ms))?),
+            Effect::SendBatch { lane, number } => self.send_batch(lane, number, conn).await,
             Effect::ClockSample { sent_boot_ms, control_ms } => {
                 let sent_us = sent_boot_ms.saturating_mul(1_000);
                 let received_us = self.received_us;
-                self.tell(Input::Sample { sent_us, received_us, control_ms }).await
+                self.send_to_engine(Input::ClockSample { sent_us, received_us, control_ms }).await
             }
             Effect::Reconcile { live, backlog } => {
                 self.reconcile(live, backlog).await;
@@ -195,19 +195,19 @@ impl LinkTask {
             }
             Effect::Established { region } => {
                 info!(region, "session established");
-                self.reconnects.handle_established(clock::boot_ms());
-                self.spool.set_session(true);
-                self.status.link().establish(wires.route.clone(), region, clock::boot_ms());
+                self.backoff.handle_established(clock::boot_ms());
+                self.spool.set_connected(true);
+                self.status.link().mark_connected(conn.route.clone(), region, clock::boot_ms());
                 self.metrics.link_up.set(1);
-                self.handle_working(&wires.route).await;
+                self.record_working_route(&conn.route).await;
                 Ok(())
             }
-            Effect::Acknowledged { lane, number, stored, duplicates, rejected: refused } => {
-                let stored = Acknowledged { lane, number, stored, duplicates, refused };
-                wires.progress.handle_acknowledged(self.note_waiting() > 0, clock::boot_ms());
-                self.reconnects.handle_acknowledged();
-                self.status.link().acknowledged_ms = Some(clock::boot_ms());
-                self.spool.acknowledged(stored).await;
+            Effect::Acknowledged { lane, number, stored, duplicates, rejected } => {
+                let ack = BatchAcknowledgement { lane, number, stored, duplicates, rejected };
+                conn.stall_detector.handle_acknowledged(self.update_unacked_count() > 0, clock::boot_ms());
+                self.backoff.handle_acknowledged();
+                self.status.link().last_ack_ms = Some(clock::boot_ms());
+                self.spool.acknowledge(ack).await;
                 Ok(())
             }
             Effect::BatchRejected { lane, number, code, message } => {
@@ -220,28 +220,28 @@ impl LinkTask {
                 );
                 Ok(())
             }
-            Effect::Disconnect(why) => Err(Ended::BySession(why)),
+            Effect::Disconnect(reason) => Err(CloseReason::Session(reason)),
         }
     }
 
-    pub(super) async fn tell(&self, input: Input) -> Result<(), Ended> {
-        self.engine.send(input).await.map_err(|_| Ended::EngineGone)
+    pub(super) async fn send_to_engine(&self, input: Input) -> Result<(), CloseReason> {
+        self.engine.send(input).await.map_err(|_| CloseReason::EngineStopped)
     }
 
     async fn reconcile(&mut self, live: Option<u64>, backlog: Option<u64>) {
-        self.note_sealed();
+        self.queue_new_batches();
         let outcome = self.spool.reconcile(live, backlog).await;
-        for (lane, number) in outcome.begin {
+        for (lane, number) in outcome.skipped_to {
             match lane {
-                Lane::Live => self.seen.live = self.seen.live.max(number),
-                Lane::Backlog => self.seen.backlog = self.seen.backlog.max(number),
+                Lane::Live => self.next_to_queue.live = self.next_to_queue.live.max(number),
+                Lane::Backlog => self.next_to_queue.backlog = self.next_to_queue.backlog.max(number),
             }
         }
-        for (lane, number) in outcome.filled {
+        for (lane, number) in outcome.replacements {
             self.session.handle_sealed(lane, number);
         }
 
-        self.note_sealed();
+        self.queue_new_batches();
         self.session.handle_reconciled(clock::boot_ms());
     }
 
@@ -249,28 +249,28 @@ impl LinkTask {
         &mut self,
         lane: Lane,
         number: u64,
-        wires: &mut Wires,
-    ) -> Result<(), Ended> {
+        conn: &mut Connection,
+    ) -> Result<(), CloseReason> {
         let Some(envelope) = self.spool.read(lane, number).await else {
             self.session.handle_batch_lost(lane, number);
             return Ok(());
         };
         debug!(lane = lane.as_str(), number, "batch sent");
-        Ok(wires.post_batch(self.with_present_key(envelope))?)
+        Ok(conn.send_batch(self.sign_with_current_key(envelope))?)
     }
 
     fn hello(&self, boot_ms: i64) -> agent_frame::Body {
         let lanes = Lane::ALL.map(|lane| LaneState {
             lane: lane.to_wire().into(),
-            next_number: self.session.first_unacked(lane).unwrap_or(self.seen.of(lane)),
+            next_number: self.session.first_unacked(lane).unwrap_or(self.next_to_queue.get(lane)),
             waiting_batches: self.session.unacked_count(lane) as u64,
         });
         agent_frame::Body::Hello(Hello {
             version: env!("CARGO_PKG_VERSION").to_owned(),
-            capabilities: offered(),
+            capabilities: advertised_capabilities(),
             boot_id: Bytes::copy_from_slice(&self.boot_id),
             process_id: Bytes::copy_from_slice(&self.process_id),
-            set_version: self.assembler.held(),
+            set_version: self.assembler.current_version(),
             lanes: lanes.to_vec(),
             boot_time_ms: boot_ms,
             wall_time_ms: clock::wall_ms(),
@@ -289,9 +289,9 @@ impl LinkTask {
 }
 
 /// Returns the capabilities that this agent advertises, sorted.
-fn offered() -> Vec<String> {
-    let mut words = capabilities();
-    let link = [
+fn advertised_capabilities() -> Vec<String> {
+    let mut names = capabilities();
+    let link_capabilities = [
         ADDRESSES_CAPABILITY,
         BURST_CAPABILITY,
         FIRST_CHECK_CAPABILITY,
@@ -299,7 +299,7 @@ fn offered() -> Vec<String> {
         TRACE_CAPABILITY,
         TRIAL_CAPABILITY,
     ];
-    words.extend(link.map(ToOwned::to_owned));
-    words.sort_unstable();
-    words
+    names.extend(link_capabilities.map(ToOwned::to_owned));
+    names.sort_unstable();
+    names
 }

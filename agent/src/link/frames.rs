@@ -13,7 +13,7 @@ pub enum LinkIoError {
     #[error("the control plane closed the stream")]
     Closed,
     #[error("the connection was lost: {0}")]
-    Lost(String),
+    ConnectionLost(String),
     #[error("the control plane sent an invalid frame: {0}")]
     Frame(#[from] FrameError),
 }
@@ -23,7 +23,7 @@ impl From<io::Error> for LinkIoError {
         let cause = error.get_ref().and_then(|inner| inner.source());
         match error.kind() {
             io::ErrorKind::UnexpectedEof => Self::Closed,
-            _ => Self::Lost(cause.map_or_else(|| error.to_string(), ToString::to_string)),
+            _ => Self::ConnectionLost(cause.map_or_else(|| error.to_string(), ToString::to_string)),
         }
     }
 }
@@ -68,14 +68,14 @@ mod tests {
     use prost::Message;
 
     #[test]
-    fn a_batch_is_framed_as_it_was_sealed() {
+    fn pre_encoded_batch_matches_regular_encoding() {
         let envelope = Envelope {
             payload: vec![1; 300].into(),
             key_id: vec![2; 32].into(),
             signature: vec![3; 64].into(),
         };
-        let kept = Bytes::from(envelope.encode_to_vec());
-        let whole = encode(agent_frame::Body::ResultBatch(envelope));
-        assert_eq!(encode_batch(kept), whole);
+        let encoded = Bytes::from(envelope.encode_to_vec());
+        let expected = encode(agent_frame::Body::ResultBatch(envelope));
+        assert_eq!(encode_batch(encoded), expected);
     }
 }

@@ -1,9 +1,9 @@
 //! Handles rotation of the control plane's keys and the agent's own key.
 
-use super::drive::Ended;
+use super::drive::CloseReason;
 use super::task::LinkTask;
-use super::wires::Wires;
-use crate::identity::{self, Enrolled};
+use super::wires::Connection;
+use crate::identity::{self, ActiveEnrollment};
 use bytes::Bytes;
 use hyperverge_protocol::envelope::{self, Purpose};
 use hyperverge_protocol::identity::{Fingerprint, fingerprint};
@@ -16,53 +16,53 @@ impl LinkTask {
     /// if any key changed.
     pub(super) fn reload_keys(&mut self) -> bool {
         let stored = identity::load(&self.state_dir).ok().flatten();
-        let stored = stored.filter(|(key, _)| key.agent_id == self.enrolled.agent_id);
-        let Some((key, enrolled)) = stored else { return false };
+        let stored = stored.filter(|(key, _)| key.agent_id == self.enrolment.agent_id);
+        let Some((key, enrolment)) = stored else { return false };
 
-        let has_new_key = key.signing != self.connector.key;
-        let is_enrolled_again = !enrolled.has_keys_of(&self.enrolled);
+        let has_new_key = key.signing_key != self.connector.key;
+        let was_reenrolled = !enrolment.has_same_keys(&self.enrolment);
         if has_new_key {
-            info!(key = %fingerprint(&key.signing), "this agent has a new key");
-            self.connector.key = key.signing;
+            info!(key = %fingerprint(&key.signing_key), "this agent has a new key");
+            self.connector.key = key.signing_key;
         }
-        if is_enrolled_again {
+        if was_reenrolled {
             info!("this agent was enrolled again");
-            self.adopt(enrolled);
+            self.apply_enrolment(enrolment);
         }
-        has_new_key || is_enrolled_again
+        has_new_key || was_reenrolled
     }
 
     /// Saves the keys in `updated`, then trusts them and reports them to the control plane.
     ///
     /// The keys must be on disk first, because operators rely on that report to retire old keys.
-    pub(super) async fn learn_keys(
+    pub(super) async fn update_trusted_keys(
         &mut self,
-        learned: Enrolled,
-        wires: &mut Wires,
-    ) -> Result<(), Ended> {
-        if learned.has_keys_of(&self.enrolled) || !self.save(&learned).await {
+        updated: ActiveEnrollment,
+        conn: &mut Connection,
+    ) -> Result<(), CloseReason> {
+        if updated.has_same_keys(&self.enrolment) || !self.save_enrolment(&updated).await {
             return Ok(());
         }
         info!("the keys of the control plane have changed");
-        self.adopt(learned);
-        self.report_keys(wires)
+        self.apply_enrolment(updated);
+        self.report_keys(conn)
     }
 
-    pub(super) fn report_keys(&self, wires: &mut Wires) -> Result<(), Ended> {
-        if self.may_report_keys {
-            let keys = self.enrolled.pins.iter().chain(&self.enrolled.assignment_keys);
+    pub(super) fn report_keys(&self, conn: &mut Connection) -> Result<(), CloseReason> {
+        if self.supports_key_reports {
+            let keys = self.enrolment.pins.iter().chain(&self.enrolment.assignment_keys);
             let ids = keys.map(|key| Bytes::copy_from_slice(Fingerprint::from_key(key).as_bytes()));
-            wires.post(agent_frame::Body::TrustedKeys(TrustedKeys { key_ids: ids.collect() }))?;
+            conn.send(agent_frame::Body::TrustedKeys(TrustedKeys { key_ids: ids.collect() }))?;
         }
         Ok(())
     }
 
     /// Saves an updated enrolment. Returns `true` on success.
-    pub(super) async fn save(&self, changed: &Enrolled) -> bool {
-        let (state_dir, before) = (self.state_dir.clone(), self.enrolled.clone());
-        let after = changed.clone();
-        let saving = move || identity::save_changes(&state_dir, &before, &after);
-        let Ok(saved) = tokio::task::spawn_blocking(saving).await else { return false };
+    pub(super) async fn save_enrolment(&self, updated: &ActiveEnrollment) -> bool {
+        let (state_dir, before) = (self.state_dir.clone(), self.enrolment.clone());
+        let after = updated.clone();
+        let save = move || identity::save_changes(&state_dir, &before, &after);
+        let Ok(saved) = tokio::task::spawn_blocking(save).await else { return false };
         saved.unwrap_or_else(|error| {
             warn!(%error, "cannot store the control plane's addresses and keys");
             false
@@ -70,16 +70,16 @@ impl LinkTask {
     }
 
     /// Switches to the addresses and keys in `enrolment`.
-    pub(super) fn adopt(&mut self, enrolled: Enrolled) {
+    pub(super) fn apply_enrolment(&mut self, enrolment: ActiveEnrollment) {
         let transport = self.connector.settings.transport;
-        enrolled.addresses.fill(&mut self.routes, enrolled.agent_id, transport);
-        self.connector.pins.clone_from(&enrolled.pins);
-        self.assembler.trust(enrolled.assignment_keys.clone());
-        self.enrolled = enrolled;
+        enrolment.addresses.update_routes(&mut self.routes, enrolment.agent_id, transport);
+        self.connector.pins.clone_from(&enrolment.pins);
+        self.assembler.set_trusted_keys(enrolment.assignment_keys.clone());
+        self.enrolment = enrolment;
     }
 
     /// Re-signs a spooled batch if it was signed with an older key. The payload is unchanged.
-    pub(super) fn with_present_key(&self, stored: Bytes) -> Bytes {
+    pub(super) fn sign_with_current_key(&self, stored: Bytes) -> Bytes {
         let key = &self.connector.key;
         match Envelope::decode(stored.clone()) {
             Ok(old) if old.key_id != fingerprint(key).as_bytes()[..] => {

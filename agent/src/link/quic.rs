@@ -1,7 +1,7 @@
 //! The QUIC transport for the control plane link.
 
-use super::connect::{Carrier, ConnectError, Connector, race};
-use super::tls::{self, PinWatch, SERVER_NAME, TlsSetupError};
+use super::connect::{LinkTransport, ConnectError, Connector, race};
+use super::tls::{self, PinMismatchFlag, SERVER_NAME, TlsSetupError};
 use crate::limits;
 use hyperverge_agent_core::routes::rank;
 use hyperverge_tunnel::Stream;
@@ -15,26 +15,26 @@ use std::sync::Arc;
 pub(super) async fn connect(
     connector: &Connector,
     address: &str,
-    skip: Option<SocketAddr>,
-) -> Result<(Box<dyn Stream>, Carrier), ConnectError> {
+    excluded_peer: Option<SocketAddr>,
+) -> Result<(Box<dyn Stream>, LinkTransport), ConnectError> {
     let mut peers = resolve(address).await?;
-    peers.retain(|peer| Some(*peer) != skip);
+    peers.retain(|peer| Some(*peer) != excluded_peer);
     let key = connector.key.verifying_key();
     peers.sort_by_cached_key(|peer| rank(key.as_bytes(), &peer.to_string()));
-    let attempt = |(place, peer)| (limits::ADDRESSES_APART * place, handshake(connector, peer));
+    let attempt = |(index, peer)| (limits::CONNECTION_ATTEMPT_DELAY * index, handshake(connector, peer));
     race((0u32..).zip(peers).map(attempt).collect()).await
 }
 
 /// Looks up the socket addresses of `host:port`.
 pub(super) async fn resolve(address: &str) -> Result<Vec<SocketAddr>, ConnectError> {
-    let failed = |cause| ConnectError::Lookup { address: address.to_owned(), cause };
-    let found = tokio::time::timeout(limits::LOOKUP_TIMEOUT, tokio::net::lookup_host(address))
+    let lookup_error = |cause| ConnectError::Lookup { address: address.to_owned(), cause };
+    let resolved = tokio::time::timeout(limits::LOOKUP_TIMEOUT, tokio::net::lookup_host(address))
         .await
-        .map_err(|_| failed(std::io::ErrorKind::TimedOut.into()))?
-        .map_err(failed)?;
-    let peers: Vec<_> = found.take(limits::ADDRESSES_PER_NAME).collect();
+        .map_err(|_| lookup_error(std::io::ErrorKind::TimedOut.into()))?
+        .map_err(lookup_error)?;
+    let peers: Vec<_> = resolved.take(limits::MAX_ADDRESSES_PER_HOST).collect();
     if peers.is_empty() {
-        return Err(failed(std::io::Error::other("it has no address")));
+        return Err(lookup_error(std::io::Error::other("it has no address")));
     }
     Ok(peers)
 }
@@ -42,45 +42,45 @@ pub(super) async fn resolve(address: &str) -> Result<Vec<SocketAddr>, ConnectErr
 async fn handshake(
     connector: &Connector,
     peer: SocketAddr,
-) -> Result<(Box<dyn Stream>, Carrier), ConnectError> {
-    let watch = PinWatch::default();
-    let tls = tls::client_config(&connector.key, &connector.pins, watch.clone())?;
+) -> Result<(Box<dyn Stream>, LinkTransport), ConnectError> {
+    let pin_mismatch = PinMismatchFlag::default();
+    let tls = tls::client_config(&connector.key, &connector.pins, pin_mismatch.clone())?;
     let tls = QuicClientConfig::try_from(tls).map_err(|_| TlsSetupError::Quic)?;
     let mut config = ClientConfig::new(Arc::new(tls));
-    config.transport_config(Arc::new(transport()));
+    config.transport_config(Arc::new(transport_config()));
 
     let local: IpAddr = match peer {
         SocketAddr::V4(_) => Ipv4Addr::UNSPECIFIED.into(),
         SocketAddr::V6(_) => Ipv6Addr::UNSPECIFIED.into(),
     };
     let endpoint = Endpoint::client(SocketAddr::new(local, 0)).map_err(ConnectError::Socket)?;
-    let failed = |rule: String| ConnectError::Handshake { peer: peer.to_string(), rule };
+    let handshake_error = |reason: String| ConnectError::Handshake { peer: peer.to_string(), rule: reason };
     let connecting = endpoint
         .connect_with(config, peer, SERVER_NAME)
-        .map_err(|error| failed(error.to_string()))?;
-    let opening = async {
+        .map_err(|error| handshake_error(error.to_string()))?;
+    let open_stream = async {
         let connection = connecting.await?;
         let (send, recv) = connection.open_bi().await?;
         Ok((connection, tokio::io::join(recv, send)))
     };
 
-    match tokio::time::timeout(limits::CONNECT_TIMEOUT, opening).await {
+    match tokio::time::timeout(limits::CONNECT_TIMEOUT, open_stream).await {
         Ok(Ok((connection, stream))) => {
-            Ok((Box::new(stream), Carrier::Quic { connection, endpoint }))
+            Ok((Box::new(stream), LinkTransport::Quic { connection, endpoint }))
         }
-        Ok(Err(_)) if watch.saw_wrong_key() => {
-            Err(ConnectError::WrongPin { peer: peer.to_string() })
+        Ok(Err(_)) if pin_mismatch.is_set() => {
+            Err(ConnectError::PinMismatch { peer: peer.to_string() })
         }
-        Err(_) | Ok(Err(ConnectionError::TimedOut)) => Err(ConnectError::NoAnswer { peer }),
-        Ok(Err(error)) => Err(failed(error.to_string())),
+        Err(_) | Ok(Err(ConnectionError::TimedOut)) => Err(ConnectError::NoResponse { peer }),
+        Ok(Err(error)) => Err(handshake_error(error.to_string())),
     }
 }
 
 /// Builds the agent's QUIC transport configuration. The gateway is configured separately.
-fn transport() -> TransportConfig {
+fn transport_config() -> TransportConfig {
     let mut transport = TransportConfig::default();
     transport
-        .keep_alive_interval(Some(limits::KEEP_ALIVE))
+        .keep_alive_interval(Some(limits::KEEP_ALIVE_INTERVAL))
         .max_idle_timeout(IdleTimeout::try_from(limits::IDLE_TIMEOUT).ok())
         .max_concurrent_bidi_streams(VarInt::from_u32(0))
         .max_concurrent_uni_streams(VarInt::from_u32(0))

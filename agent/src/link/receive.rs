@@ -1,14 +1,14 @@
 //! Handles the frames that the control plane sends in a session.
 
-use super::drive::Ended;
+use super::drive::CloseReason;
 use super::task::LinkTask;
-use super::wires::Wires;
-use crate::assignments::store::{self, Life};
-use crate::assignments::{Complete, SetError};
+use super::wires::Connection;
+use crate::assignments::store::{self, SetAge};
+use crate::assignments::{AssembledSet, AssignmentSetError};
 use crate::clock;
 use crate::engine::Input;
-use crate::identity::Enrolled;
-use crate::metrics::BURST_FORGED;
+use crate::identity::ActiveEnrollment;
+use crate::metrics::CONFIRMATION_FORGED;
 use hyperverge_protocol::wire::{
     ControlFrame, Envelope, Refusal, RefusalCode, SetAccepted, agent_frame, control_frame,
 };
@@ -20,49 +20,49 @@ impl LinkTask {
     pub(super) async fn handle_frame(
         &mut self,
         frame: ControlFrame,
-        wires: &mut Wires,
-    ) -> Result<(), Ended> {
+        conn: &mut Connection,
+    ) -> Result<(), CloseReason> {
         let boot_ms = clock::boot_ms();
         match frame.body {
             Some(control_frame::Body::Welcome(welcome)) => {
-                let offers = |capability| welcome.capabilities.iter().any(|it| it == capability);
-                self.may_leave = offers(LEAVING_CAPABILITY);
-                self.may_report_keys = offers(KEYS_CAPABILITY);
+                let supports = |capability| welcome.capabilities.iter().any(|offered| offered == capability);
+                self.supports_handover = supports(LEAVING_CAPABILITY);
+                self.supports_key_reports = supports(KEYS_CAPABILITY);
                 self.session.handle_welcome(&welcome);
-                self.report_keys(wires)?;
+                self.report_keys(conn)?;
             }
             Some(control_frame::Body::Addresses(envelope)) => {
-                self.handle_addresses(&envelope, wires).await?;
+                self.handle_addresses(&envelope, conn).await?;
             }
             Some(control_frame::Body::Leaving(reply)) => {
-                let _gone = self.leaving.take().map(|asker| asker.send(reply.has_successor));
+                let _result = self.handover_reply.take().map(|reply_tx| reply_tx.send(reply.has_successor));
             }
             Some(control_frame::Body::Heartbeat(reply)) => {
                 self.session.handle_heartbeat_reply(&reply);
             }
             Some(control_frame::Body::Acknowledged(ack)) => self.session.handle_acknowledged(&ack),
-            Some(control_frame::Body::Refusal(refusal)) => {
-                log_refusal(&refusal);
-                self.session.handle_rejection(&refusal, boot_ms);
+            Some(control_frame::Body::Refusal(rejection)) => {
+                log_rejection(&rejection);
+                self.session.handle_rejection(&rejection, boot_ms);
             }
             Some(control_frame::Body::SetManifest(manifest)) => {
-                let taken = self.assembler.handle_manifest(manifest);
-                self.handle_set(taken, wires).await?;
+                let result = self.assembler.handle_manifest(manifest);
+                self.handle_set(result, conn).await?;
             }
             Some(control_frame::Body::SetPart(part)) => {
-                let taken = self.assembler.handle_part(part);
-                self.handle_set(taken, wires).await?;
+                let result = self.assembler.handle_part(part);
+                self.handle_set(result, conn).await?;
             }
-            Some(control_frame::Body::Burst(envelope)) => self.handle_burst(&envelope).await?,
+            Some(control_frame::Body::Burst(envelope)) => self.handle_confirmation(&envelope).await?,
             Some(control_frame::Body::Trial(envelope)) => {
-                match self.assembler.open_trial(&envelope) {
-                    Ok(trial) => self.tell(Input::Trial(trial, self.answers.0.clone())).await?,
+                match self.assembler.verify_trial(&envelope) {
+                    Ok(trial) => self.send_to_engine(Input::Trial(trial, self.replies.0.clone())).await?,
                     Err(error) => warn!(%error, "refused an order for a trial check"),
                 }
             }
             Some(control_frame::Body::Trace(envelope)) => {
-                match self.assembler.open_trace(&envelope) {
-                    Ok(order) => self.tell(Input::Trace(order, self.answers.0.clone())).await?,
+                match self.assembler.verify_trace(&envelope) {
+                    Ok(order) => self.send_to_engine(Input::Trace(order, self.replies.0.clone())).await?,
                     Err(error) => warn!(%error, "refused an order for a trace"),
                 }
             }
@@ -72,11 +72,11 @@ impl LinkTask {
         Ok(())
     }
 
-    async fn handle_burst(&self, envelope: &Envelope) -> Result<(), Ended> {
-        match self.assembler.open_burst(envelope) {
-            Ok(burst) => self.tell(Input::Burst(burst)).await,
+    async fn handle_confirmation(&self, envelope: &Envelope) -> Result<(), CloseReason> {
+        match self.assembler.verify_confirmation(envelope) {
+            Ok(round) => self.send_to_engine(Input::Confirmation(round)).await,
             Err(error) => {
-                self.metrics.burst_orders_total.with_label_values(&[BURST_FORGED]).inc();
+                self.metrics.confirmation_orders_total.with_label_values(&[CONFIRMATION_FORGED]).inc();
                 warn!(%error, "refused an order for confirmation checks");
                 Ok(())
             }
@@ -85,33 +85,33 @@ impl LinkTask {
 
     async fn handle_set(
         &mut self,
-        taken: Result<Option<Complete>, SetError>,
-        wires: &mut Wires,
-    ) -> Result<(), Ended> {
-        let complete = match taken {
-            Ok(Some(complete)) => complete,
+        result: Result<Option<AssembledSet>, AssignmentSetError>,
+        conn: &mut Connection,
+    ) -> Result<(), CloseReason> {
+        let assembled = match result {
+            Ok(Some(assembled)) => assembled,
             Ok(None) => return Ok(()),
             Err(error) => {
-                self.metrics.assignment_sets_refused_total.inc();
+                self.metrics.assignment_sets_rejected_total.inc();
                 warn!(%error, "assignment set refused");
                 return Ok(());
             }
         };
-        if let Some(assignment_keys) = complete.keys.clone() {
-            self.learn_keys(Enrolled { assignment_keys, ..self.enrolled.clone() }, wires).await?;
+        if let Some(assignment_keys) = assembled.keys.clone() {
+            self.update_trusted_keys(ActiveEnrollment { assignment_keys, ..self.enrolment.clone() }, conn).await?;
         }
 
-        let version = complete.set.version;
-        let life = Life::begin(version, self.boot_id, clock::boot_ms());
-        let (state_dir, saved_life) = (self.state_dir.clone(), life.clone());
-        let saved = tokio::task::spawn_blocking(move || {
-            store::save(&state_dir, &complete, &saved_life).map(|()| complete.set)
+        let version = assembled.set.version;
+        let age = SetAge::new(version, self.boot_id, clock::boot_ms());
+        let (state_dir, saved_age) = (self.state_dir.clone(), age.clone());
+        let save_task = tokio::task::spawn_blocking(move || {
+            store::save(&state_dir, &assembled, &saved_age).map(|()| assembled.set)
         });
-        match saved.await {
+        match save_task.await {
             Ok(Ok(set)) => {
-                self.assembler.handle_held(version);
-                self.tell(Input::Set(Arc::new(set), life)).await?;
-                Ok(wires.post(agent_frame::Body::SetAccepted(SetAccepted { version }))?)
+                self.assembler.advance_version(version);
+                self.send_to_engine(Input::AssignmentSet(Arc::new(set), age)).await?;
+                Ok(conn.send(agent_frame::Body::SetAccepted(SetAccepted { version }))?)
             }
             Ok(Err(error)) => {
                 error!(%error, "cannot store the assignment set, so it is not applied until it comes again");
@@ -124,9 +124,9 @@ impl LinkTask {
 
 /// Logs a rejection. Transient rejections use debug level, because a busy control plane rejects
 /// every batch and logs the condition itself.
-fn log_refusal(refusal: &Refusal) {
-    let (code, message) = (refusal.code().as_str_name(), &refusal.message);
-    match refusal.code() {
+fn log_rejection(rejection: &Refusal) {
+    let (code, message) = (rejection.code().as_str_name(), &rejection.message);
+    match rejection.code() {
         RefusalCode::Busy | RefusalCode::WrongNumber => debug!(code, message, "refused"),
         _ => warn!(code, message, "refused"),
     }

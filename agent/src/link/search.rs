@@ -2,12 +2,12 @@
 //! plane.
 
 use super::connect::{ConnectError, Link};
-use super::drive::Ended;
+use super::drive::CloseReason;
 use super::task::LinkTask;
-use super::wires::Wires;
+use super::wires::Connection;
 use crate::addresses::KnownAddresses;
 use crate::clock;
-use crate::identity::Enrolled;
+use crate::identity::ActiveEnrollment;
 use hyperverge_agent_core::routes::{Route, Stall};
 use hyperverge_protocol::envelope::{self, Purpose};
 use hyperverge_protocol::identity::public_keys;
@@ -20,7 +20,7 @@ use tracing::{debug, info, warn};
 
 /// A background attempt to connect over another route. Cancelled on drop.
 #[derive(Debug)]
-pub(super) struct Search {
+pub(super) struct RouteSearch {
     /// The stall that prompted the search, or `None` if the session is healthy but not on the
     /// preferred route.
     stall: Option<Stall>,
@@ -29,20 +29,20 @@ pub(super) struct Search {
 
 /// Waits for the search to connect, returning `None` if it fails. Never resolves if no search is
 /// running.
-pub(super) async fn found(search: &mut Option<Search>) -> Option<(Link, Option<Stall>)> {
+pub(super) async fn wait_for_route(search: &mut Option<RouteSearch>) -> Option<(Link, Option<Stall>)> {
     let Some(running) = search else { return std::future::pending().await };
-    let (ended, stall) = ((&mut running.task).await, running.stall);
+    let (result, stall) = ((&mut running.task).await, running.stall);
     *search = None;
-    let link = ended.ok()?.inspect_err(|error| debug!(%error, "no other route answers")).ok()?;
+    let link = result.ok()?.inspect_err(|error| debug!(%error, "no other route answers")).ok()?;
     Some((link, stall))
 }
 
 impl LinkTask {
     /// Starts a route search if one is due, and cancels the running search if the stall state has
     /// changed.
-    pub(super) fn search(
+    pub(super) fn update_route_search(
         &mut self,
-        search: &mut Option<Search>,
+        search: &mut Option<RouteSearch>,
         (route, peer): (&Route, Option<SocketAddr>),
         stall: Option<Stall>,
     ) {
@@ -58,7 +58,7 @@ impl LinkTask {
         let connector = self.connector.clone();
         let excluded_peer = if stall == Some(Stall::Unacknowledged) { peer } else { None };
         let task = tokio::spawn(async move { connector.connect(attempts, excluded_peer).await });
-        *search = Some(Search { stall, task: AbortOnDropHandle::new(task) });
+        *search = Some(RouteSearch { stall, task: AbortOnDropHandle::new(task) });
     }
 
     /// Applies an announcement of addresses and link keys, if it was signed for this agent by a
@@ -66,40 +66,40 @@ impl LinkTask {
     pub(super) async fn handle_addresses(
         &mut self,
         envelope: &Envelope,
-        wires: &mut Wires,
-    ) -> Result<(), Ended> {
-        let payload = envelope::open_with_any(Purpose::Addresses, envelope, &self.enrolled.pins);
-        let statement = payload.ok().and_then(|payload| Addresses::decode(payload.clone()).ok());
-        let Some(Addresses { addresses, url, link_keys, .. }) = statement.filter(|statement| {
-            statement.agent_id == self.enrolled.agent_id.as_bytes().as_slice()
-                && check_addresses(&statement.addresses, statement.url.as_deref()).is_ok()
+        conn: &mut Connection,
+    ) -> Result<(), CloseReason> {
+        let payload = envelope::open_with_any(Purpose::Addresses, envelope, &self.enrolment.pins);
+        let announcement = payload.ok().and_then(|payload| Addresses::decode(payload.clone()).ok());
+        let Some(Addresses { addresses, url, link_keys, .. }) = announcement.filter(|announcement| {
+            announcement.agent_id == self.enrolment.agent_id.as_bytes().as_slice()
+                && check_addresses(&announcement.addresses, announcement.url.as_deref()).is_ok()
         }) else {
             warn!("refused a statement about the control plane's addresses");
             return Ok(());
         };
 
-        let mut known = self.enrolled.addresses.clone();
-        if known.learn(addresses, url) {
+        let mut known = self.enrolment.addresses.clone();
+        if known.update(addresses, url) {
             info!(addresses = ?known.quic, url = known.url, "the control plane has new addresses");
-            self.keep_addresses(known).await;
+            self.set_addresses(known).await;
         }
         let Some(pins) = public_keys(&link_keys) else { return Ok(()) };
-        self.learn_keys(Enrolled { pins, ..self.enrolled.clone() }, wires).await
+        self.update_trusted_keys(ActiveEnrollment { pins, ..self.enrolment.clone() }, conn).await
     }
 
     /// Remembers `route` as the last route that worked.
-    pub(super) async fn handle_working(&mut self, route: &Route) {
-        let mut known = self.enrolled.addresses.clone();
-        known.last = Some(route.address().to_owned());
-        if known != self.enrolled.addresses {
-            self.keep_addresses(known).await;
+    pub(super) async fn record_working_route(&mut self, route: &Route) {
+        let mut known = self.enrolment.addresses.clone();
+        known.last_connected = Some(route.address().to_owned());
+        if known != self.enrolment.addresses {
+            self.set_addresses(known).await;
         }
     }
 
     /// Switches to `addresses`, even if they can't be saved to disk.
-    async fn keep_addresses(&mut self, addresses: KnownAddresses) {
-        let changed = Enrolled { addresses, ..self.enrolled.clone() };
-        self.save(&changed).await;
-        self.adopt(changed);
+    async fn set_addresses(&mut self, addresses: KnownAddresses) {
+        let updated = ActiveEnrollment { addresses, ..self.enrolment.clone() };
+        self.save_enrolment(&updated).await;
+        self.apply_enrolment(updated);
     }
 }

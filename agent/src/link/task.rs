@@ -1,13 +1,13 @@
 //! Maintains a session with the control plane, reconnecting with backoff whenever it ends.
 
-use super::ask::with_remedy;
+use super::ask::describe_rejection;
 use super::connect::{ConnectError, Connector, Link};
-use super::drive::Ended;
+use super::drive::CloseReason;
 use crate::assignments::{Assembler, store};
 use crate::engine::Input;
-use crate::identity::Enrolled;
+use crate::identity::ActiveEnrollment;
 use crate::metrics::Metrics;
-use crate::spool::{Found, Numbers, Spool};
+use crate::spool::{SpoolContents, SequenceNumbers, Spool};
 use crate::status::Status;
 use crate::{clock, limits};
 use hyperverge_agent_core::reconnects::ReconnectBackoff;
@@ -24,13 +24,13 @@ use tokio::sync::{mpsc, oneshot, watch};
 use tokio_util::sync::CancellationToken;
 use tracing::{error, info, warn};
 
-const BACKOFF: Backoff = Backoff { first: limits::RECONNECT_FIRST, cap: limits::RECONNECT_CAP };
+const BACKOFF: Backoff = Backoff { first: limits::INITIAL_RECONNECT_DELAY, cap: limits::MAX_RECONNECT_DELAY };
 
 /// The link task's configuration and shared dependencies.
 #[derive(Debug)]
-pub struct Surroundings {
+pub struct LinkContext {
     pub connector: Connector,
-    pub enrolled: Enrolled,
+    pub enrolment: ActiveEnrollment,
     pub state_dir: PathBuf,
     pub boot_id: [u8; 16],
     pub host_name: String,
@@ -41,25 +41,25 @@ pub struct Surroundings {
     pub metrics: Arc<Metrics>,
     pub status: Arc<Status>,
     /// Requests to announce a shutdown. The reply indicates whether another agent will take over.
-    pub leave_requests: mpsc::Receiver<oneshot::Sender<bool>>,
+    pub handover_requests: mpsc::Receiver<oneshot::Sender<bool>>,
 }
 
 /// The task that owns the connection to the control plane.
 #[derive(Debug)]
 pub struct LinkTask {
     pub(super) connector: Connector,
-    pub(super) enrolled: Enrolled,
+    pub(super) enrolment: ActiveEnrollment,
     pub(super) routes: Routes,
     pub(super) state_dir: PathBuf,
     pub(super) boot_id: [u8; 16],
     pub(super) process_id: [u8; 16],
     pub(super) host_name: String,
     pub(super) spool: Spool,
-    pub(super) numbers: watch::Receiver<Numbers>,
+    pub(super) spool_numbers: watch::Receiver<SequenceNumbers>,
     /// Channel for the results of test runs and traceroutes.
-    pub(super) answers: (mpsc::Sender<agent_frame::Body>, mpsc::Receiver<agent_frame::Body>),
+    pub(super) replies: (mpsc::Sender<agent_frame::Body>, mpsc::Receiver<agent_frame::Body>),
     /// All batches below these sequence numbers have been queued in the session.
-    pub(super) seen: Numbers,
+    pub(super) next_to_queue: SequenceNumbers,
     pub(super) session: Session,
     pub(super) assembler: Assembler,
     pub(super) engine: mpsc::Sender<Input>,
@@ -67,49 +67,49 @@ pub struct LinkTask {
     pub(super) status: Arc<Status>,
     /// Boot clock time at which the frame being handled arrived.
     pub(super) received_us: i64,
-    pub(super) reconnects: ReconnectBackoff,
-    pub(super) leave_requests: mpsc::Receiver<oneshot::Sender<bool>>,
+    pub(super) backoff: ReconnectBackoff,
+    pub(super) handover_requests: mpsc::Receiver<oneshot::Sender<bool>>,
     /// Whether the control plane accepts reports of the keys that the agent trusts.
-    pub(super) may_report_keys: bool,
+    pub(super) supports_key_reports: bool,
     /// Whether the control plane responds to shutdown announcements.
-    pub(super) may_leave: bool,
+    pub(super) supports_handover: bool,
     /// Receives the control plane's response to a pending shutdown announcement.
-    pub(super) leaving: Option<oneshot::Sender<bool>>,
+    pub(super) handover_reply: Option<oneshot::Sender<bool>>,
 }
 
 impl LinkTask {
     /// Creates a link task, queueing the unacknowledged batches recovered from the spool.
-    pub fn new(around: Surroundings, found: Found) -> Self {
+    pub fn new(context: LinkContext, recovered: SpoolContents) -> Self {
         let mut assembler =
-            Assembler::new(around.enrolled.assignment_keys.clone(), around.enrolled.agent_id, 0);
-        assembler.handle_held(around.set_version);
-        let Enrolled { agent_id, region, addresses, .. } = &around.enrolled;
-        around.status.link().agent = agent_id.to_string();
-        around.status.link().region.clone_from(region);
+            Assembler::new(context.enrolment.assignment_keys.clone(), context.enrolment.agent_id, 0);
+        assembler.advance_version(context.set_version);
+        let ActiveEnrollment { agent_id, region, addresses, .. } = &context.enrolment;
+        context.status.link().agent = agent_id.to_string();
+        context.status.link().region.clone_from(region);
 
         Self {
-            routes: addresses.routes(*agent_id, around.connector.settings.transport),
-            connector: around.connector,
-            enrolled: around.enrolled,
-            state_dir: around.state_dir,
-            boot_id: around.boot_id,
+            routes: addresses.routes(*agent_id, context.connector.settings.transport),
+            connector: context.connector,
+            enrolment: context.enrolment,
+            state_dir: context.state_dir,
+            boot_id: context.boot_id,
             process_id: clock::random_id(),
-            host_name: around.host_name,
-            numbers: around.spool.numbers(),
-            spool: around.spool,
-            answers: mpsc::channel(limits::TRIALS + limits::TRACES),
-            seen: found.numbers,
-            session: Session::new(found.live, found.backlog),
+            host_name: context.host_name,
+            spool_numbers: context.spool.watch_numbers(),
+            spool: context.spool,
+            replies: mpsc::channel(limits::MAX_CONCURRENT_TRIALS + limits::MAX_CONCURRENT_TRACES),
+            next_to_queue: recovered.next_numbers,
+            session: Session::new(recovered.pending_live, recovered.pending_backlog),
             assembler,
-            engine: around.engine,
-            metrics: around.metrics,
-            status: around.status,
+            engine: context.engine,
+            metrics: context.metrics,
+            status: context.status,
             received_us: 0,
-            reconnects: ReconnectBackoff::default(),
-            leave_requests: around.leave_requests,
-            may_report_keys: false,
-            may_leave: false,
-            leaving: None,
+            backoff: ReconnectBackoff::default(),
+            handover_requests: context.handover_requests,
+            supports_key_reports: false,
+            supports_handover: false,
+            handover_reply: None,
         }
     }
 
@@ -119,24 +119,24 @@ impl LinkTask {
     /// clock samples.
     pub fn spawn(self, stop: CancellationToken) -> io::Result<oneshot::Receiver<()>> {
         let runtime = Builder::new_current_thread().enable_all().build()?;
-        let (ended, answer) = oneshot::channel();
+        let (done_tx, done_rx) = oneshot::channel();
         std::thread::Builder::new().name("link".to_owned()).spawn(move || {
             runtime.block_on(self.run(stop));
             // The receiver is only dropped if the agent is shutting down.
-            let _gone = ended.send(());
+            let _result = done_tx.send(());
         })?;
-        Ok(answer)
+        Ok(done_rx)
     }
 
     /// Runs until `stop` is cancelled, then spends up to a few seconds sending the remaining
     /// batches.
     async fn run(mut self, stop: CancellationToken) {
-        let mut next = None;
+        let mut next_link = None;
         loop {
-            self.note_sealed();
-            self.note_waiting();
+            self.queue_new_batches();
+            self.update_unacked_count();
             let attempts = self.routes.attempts(clock::boot_ms());
-            let connected = match next.take() {
+            let connected = match next_link.take() {
                 Some(link) => Ok(link),
                 None => tokio::select! {
                     connected = self.connector.connect(attempts, None) => connected,
@@ -144,25 +144,25 @@ impl LinkTask {
                 },
             };
 
-            let mut least = Duration::ZERO;
+            let mut min_delay = Duration::ZERO;
             match connected {
-                Ok(link) => match self.hold(link, &stop).await {
-                    Ended::Stopped | Ended::EngineGone => return,
-                    Ended::Moved(link, _) => {
-                        next = Some(*link);
+                Ok(link) => match self.run_session(link, &stop).await {
+                    CloseReason::Stopped | CloseReason::EngineStopped => return,
+                    CloseReason::Migrated(link, _) => {
+                        next_link = Some(*link);
                         continue;
                     }
-                    ended => least = self.after(&ended).await,
+                    reason => min_delay = self.handle_session_end(&reason).await,
                 },
-                Err(error) => self.report(&error),
+                Err(error) => self.report_connect_error(&error),
             }
 
             if self.reload_keys() {
                 continue;
             }
-            let wait = BACKOFF.delay(self.reconnects.next_attempt(), &mut clock::rng()).max(least);
+            let delay = BACKOFF.delay(self.backoff.next_attempt(), &mut clock::rng()).max(min_delay);
             tokio::select! {
-                () = tokio::time::sleep(wait) => {}
+                () = tokio::time::sleep(delay) => {}
                 () = stop.cancelled() => return,
             }
             self.reload_keys();
@@ -170,19 +170,19 @@ impl LinkTask {
     }
 
     /// Runs a session to completion, and penalises its route if it stalled.
-    async fn hold(&mut self, link: Link, stop: &CancellationToken) -> Ended {
+    async fn run_session(&mut self, link: Link, stop: &CancellationToken) -> CloseReason {
         let route = link.route.clone();
-        let peer = link.carrier.peer().map_or(route.address().to_owned(), |it| it.to_string());
+        let peer = link.transport.peer_addr().map_or(route.address().to_owned(), |addr| addr.to_string());
         info!(peer, "connected");
         self.metrics.link_connects_total.inc();
         self.routes.handle_connected(clock::boot_ms());
-        let ended = self.drive(link, stop).await;
-        self.reconnects.handle_disconnected(clock::boot_ms());
+        let reason = self.drive(link, stop).await;
+        self.backoff.handle_disconnected(clock::boot_ms());
 
-        let stall = match &ended {
-            Ended::Moved(_, stall) => *stall,
+        let stall = match &reason {
+            CloseReason::Migrated(_, stall) => *stall,
             // Treat a gateway that closes the session like an unresponsive gateway.
-            Ended::BySession(
+            CloseReason::Session(
                 DisconnectReason::WelcomeTimeout | DisconnectReason::HeartbeatTimeout | DisconnectReason::ClosedByPeer { .. },
             ) => Some(Stall::Silent),
             _ => None,
@@ -190,40 +190,40 @@ impl LinkTask {
         if let Some(stall) = stall {
             self.routes.handle_stalled(&route, stall, clock::boot_ms());
         }
-        if let Ended::Moved(link, _) = &ended {
+        if let CloseReason::Migrated(link, _) = &reason {
             info!(from = route.address(), to = link.route.address(), ?stall, "the link moves");
         }
-        ended
+        reason
     }
 
     /// Logs why a session ended, and returns the minimum reconnect delay, which is non-zero if an
     /// operator must intervene.
-    async fn after(&mut self, ended: &Ended) -> Duration {
-        let Ended::BySession(DisconnectReason::Rejected { code, message }) = ended else {
-            warn!(reason = %ended, "session ended");
-            self.status.link().error = Some(ended.to_string());
+    async fn handle_session_end(&mut self, reason: &CloseReason) -> Duration {
+        let CloseReason::Session(DisconnectReason::Rejected { code, message }) = reason else {
+            warn!(reason = %reason, "session ended");
+            self.status.link().last_error = Some(reason.to_string());
             return Duration::ZERO;
         };
 
-        let why = with_remedy(*code, message);
+        let why = describe_rejection(*code, message);
         error!(code = code.as_str_name(), why, "the control plane refuses this agent");
         if *code == RefusalCode::Revoked {
-            let _gone = self.engine.send(Input::Revoked).await;
+            let _result = self.engine.send(Input::Revoked).await;
             if let Err(error) = store::wipe(&self.state_dir) {
                 error!(%error, "cannot delete the assignments of this revoked agent");
             }
         }
 
         let mut link = self.status.link();
-        (link.error, link.is_rejected) = (Some(why), true);
-        limits::REJECTED_WAIT
+        (link.last_error, link.is_rejected) = (Some(why), true);
+        limits::REJECTED_RETRY_DELAY
     }
 
-    fn report(&self, error: &ConnectError) {
-        match error.has_wrong_pin() {
+    fn report_connect_error(&self, error: &ConnectError) {
+        match error.has_pin_mismatch() {
             true => error!(%error, "the control plane's key does not match this agent's enrolment"),
             false => warn!(%error, "cannot connect"),
         }
-        self.status.link().error = Some(error.to_string());
+        self.status.link().last_error = Some(error.to_string());
     }
 }

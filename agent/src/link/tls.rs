@@ -32,11 +32,11 @@ pub enum TlsSetupError {
 
 /// A flag that is set if the server presents a key that isn't pinned.
 #[derive(Debug, Clone, Default)]
-pub struct PinWatch(Arc<AtomicBool>);
+pub struct PinMismatchFlag(Arc<AtomicBool>);
 
-impl PinWatch {
+impl PinMismatchFlag {
     /// Returns `true` if the server has presented an unpinned key.
-    pub fn saw_wrong_key(&self) -> bool {
+    pub fn is_set(&self) -> bool {
         self.0.load(Ordering::Relaxed)
     }
 }
@@ -46,20 +46,20 @@ impl PinWatch {
 pub fn client_config(
     key: &SigningKey,
     pins: &[VerifyingKey],
-    watch: PinWatch,
+    pin_mismatch: PinMismatchFlag,
 ) -> Result<rustls::ClientConfig, TlsSetupError> {
     let provider = Arc::new(rustls::crypto::ring::default_provider());
-    let verifier = Pinned {
+    let verifier = PinnedKeyVerifier {
         spkis: pins.iter().map(identity::to_spki).collect(),
         provider: provider.clone(),
-        watch,
+        pin_mismatch,
     };
     let mut config = rustls::ClientConfig::builder_with_provider(provider)
         .with_protocol_versions(&[&rustls::version::TLS13])
         .map_err(TlsSetupError::Provider)?
         .dangerous()
         .with_custom_certificate_verifier(Arc::new(verifier))
-        .with_client_cert_resolver(Arc::new(AlwaysResolvesClientRawPublicKeys::new(certified(
+        .with_client_cert_resolver(Arc::new(AlwaysResolvesClientRawPublicKeys::new(to_certified_key(
             key,
         )?)));
     config.alpn_protocols = vec![hyperverge_protocol::ALPN.to_vec()];
@@ -69,7 +69,7 @@ pub fn client_config(
 }
 
 /// Converts `key` into a rustls raw public key identity.
-fn certified(key: &SigningKey) -> Result<Arc<CertifiedKey>, TlsSetupError> {
+fn to_certified_key(key: &SigningKey) -> Result<Arc<CertifiedKey>, TlsSetupError> {
     let der = key.to_pkcs8_der().map_err(|_| TlsSetupError::Key)?;
     let signer =
         rustls::crypto::ring::sign::any_eddsa_type(&PrivatePkcs8KeyDer::from(der.as_bytes()))
@@ -80,13 +80,13 @@ fn certified(key: &SigningKey) -> Result<Arc<CertifiedKey>, TlsSetupError> {
 
 /// Accepts only the pinned keys.
 #[derive(Debug)]
-struct Pinned {
+struct PinnedKeyVerifier {
     spkis: Vec<Vec<u8>>,
     provider: Arc<CryptoProvider>,
-    watch: PinWatch,
+    pin_mismatch: PinMismatchFlag,
 }
 
-impl ServerCertVerifier for Pinned {
+impl ServerCertVerifier for PinnedKeyVerifier {
     fn verify_server_cert(
         &self,
         end_entity: &CertificateDer<'_>,
@@ -98,7 +98,7 @@ impl ServerCertVerifier for Pinned {
         if self.spkis.iter().any(|spki| spki.as_slice() == end_entity.as_ref()) {
             return Ok(ServerCertVerified::assertion());
         }
-        self.watch.0.store(true, Ordering::Relaxed);
+        self.pin_mismatch.0.store(true, Ordering::Relaxed);
         Err(Error::InvalidCertificate(rustls::CertificateError::ApplicationVerificationFailure))
     }
 

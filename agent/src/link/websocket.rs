@@ -5,9 +5,9 @@
 //! therefore doesn't need to be verified, and a TLS-terminating proxy can neither read nor modify
 //! the traffic.
 
-use super::connect::{Carrier, ConnectError, Connector, race};
+use super::connect::{LinkTransport, ConnectError, Connector, race};
 use super::quic::resolve;
-use super::tls::{self, PinWatch, SERVER_NAME};
+use super::tls::{self, PinMismatchFlag, SERVER_NAME};
 use crate::control_time::ControlTime;
 use crate::limits;
 use crate::probe::endpoint::server_name;
@@ -29,88 +29,88 @@ use url::Url;
 pub(super) async fn connect(
     connector: &Connector,
     base: &str,
-) -> Result<(Box<dyn Stream>, Carrier), ConnectError> {
+) -> Result<(Box<dyn Stream>, LinkTransport), ConnectError> {
     let url = format!("{}{LINK_PATH}", base.trim_end_matches('/'));
-    let opening = tokio::time::timeout(limits::WEBSOCKET_TIMEOUT, open(connector, &url));
-    opening.await.unwrap_or_else(|_| Err(failed(&url, "no answer in time")))
+    let attempt = tokio::time::timeout(limits::WEBSOCKET_TIMEOUT, open(connector, &url));
+    attempt.await.unwrap_or_else(|_| Err(websocket_error(&url, "no answer in time")))
 }
 
 async fn open(
     connector: &Connector,
-    text: &str,
-) -> Result<(Box<dyn Stream>, Carrier), ConnectError> {
-    let url = Url::parse(text).map_err(|error| failed(text, error))?;
+    raw_url: &str,
+) -> Result<(Box<dyn Stream>, LinkTransport), ConnectError> {
+    let url = Url::parse(raw_url).map_err(|error| websocket_error(raw_url, error))?;
     let host = url.host_str().unwrap_or_default();
     let target = format!("{host}:{}", url.port_or_known_default().unwrap_or(443));
     let mut stream = match connector.settings.proxy_for(host).map_err(ConnectError::Proxy)? {
-        Some(proxy) => through(&proxy, &target).await?,
-        None => dial(&target, |error| failed(text, error)).await?,
+        Some(proxy) => open_tunnel(&proxy, &target).await?,
+        None => dial(&target, |error| websocket_error(raw_url, error)).await?,
     };
     if url.scheme() == "https" {
-        stream = encrypt(&url, stream, false).await.map_err(|error| failed(text, error))?;
+        stream = wrap_tls(&url, stream, false).await.map_err(|error| websocket_error(raw_url, error))?;
     }
 
     let upgraded = websocket::connect(&url.as_str().replacen("http", "ws", 1), stream).await;
     let (stream, pump) = upgraded.map_err(|error| match &error {
         UpgradeError::Status(status) if status.as_u16() == 426 => {
-            failed(text, format!("{error}; its reverse proxy must pass the header Upgrade"))
+            websocket_error(raw_url, format!("{error}; its reverse proxy must pass the header Upgrade"))
         }
-        _ => failed(text, error),
+        _ => websocket_error(raw_url, error),
     })?;
 
-    let watch = PinWatch::default();
-    let config = tls::client_config(&connector.key, &connector.pins, watch.clone())?;
-    let name = ServerName::try_from(SERVER_NAME).map_err(|error| failed(text, error))?;
-    let peer = text.to_owned();
+    let pin_mismatch = PinMismatchFlag::default();
+    let config = tls::client_config(&connector.key, &connector.pins, pin_mismatch.clone())?;
+    let name = ServerName::try_from(SERVER_NAME).map_err(|error| websocket_error(raw_url, error))?;
+    let peer = raw_url.to_owned();
     match TlsConnector::from(Arc::new(config)).connect(name, stream).await {
-        Ok(stream) => Ok((Box::new(stream), Carrier::WebSocket(pump))),
-        Err(_) if watch.saw_wrong_key() => Err(ConnectError::WrongPin { peer }),
+        Ok(stream) => Ok((Box::new(stream), LinkTransport::WebSocket(pump))),
+        Err(_) if pin_mismatch.is_set() => Err(ConnectError::PinMismatch { peer }),
         Err(error) => Err(ConnectError::Handshake { peer, rule: error.to_string() }),
     }
 }
 
 async fn dial(
     target: &str,
-    failed: impl Fn(io::Error) -> ConnectError,
+    map_error: impl Fn(io::Error) -> ConnectError,
 ) -> Result<Box<dyn Stream>, ConnectError> {
-    let failed = &failed;
-    let attempt = |(place, peer)| {
-        let connecting = async move { TcpStream::connect(peer).await.map_err(failed) };
-        (limits::ADDRESSES_APART * place, connecting)
+    let map_error = &map_error;
+    let attempt = |(index, peer)| {
+        let connecting = async move { TcpStream::connect(peer).await.map_err(map_error) };
+        (limits::CONNECTION_ATTEMPT_DELAY * index, connecting)
     };
     let stream = race((0u32..).zip(resolve(target).await?).map(attempt).collect()).await?;
-    stream.set_nodelay(true).map_err(failed)?;
+    stream.set_nodelay(true).map_err(map_error)?;
     Ok(Box::new(stream))
 }
 
 /// Opens a tunnel to `target` through `proxy`, which resolves the hostname.
-async fn through(proxy: &Proxy, target: &str) -> Result<Box<dyn Stream>, ConnectError> {
+async fn open_tunnel(proxy: &Proxy, target: &str) -> Result<Box<dyn Stream>, ConnectError> {
     let address = format!("{}:{}", proxy.url.host_str().unwrap_or_default(), proxy.port);
-    let refused = |what: String| ConnectError::Proxy(format!("{address} {what}"));
-    let unreachable = |error| refused(format!("cannot be reached: {error}"));
+    let proxy_error = |message: String| ConnectError::Proxy(format!("{address} {message}"));
+    let unreachable = |error| proxy_error(format!("cannot be reached: {error}"));
     let mut stream = dial(&address, unreachable).await?;
     if proxy.scheme == ProxyScheme::Https {
         // Verify the proxy's certificate, because this connection carries the proxy password.
-        stream = encrypt(&proxy.url, stream, true).await.map_err(unreachable)?;
+        stream = wrap_tls(&proxy.url, stream, true).await.map_err(unreachable)?;
     }
 
     match proxy::connect(&mut stream, proxy, target).await {
         Ok(200..=299) => Ok(stream),
-        Ok(407) => Err(refused("wants another user or password (407)".to_owned())),
-        Ok(status) => Err(refused(format!("answered {status} for {target}"))),
-        Err(error) => Err(refused(format!("gave no tunnel to {target}: {error}"))),
+        Ok(407) => Err(proxy_error("wants another user or password (407)".to_owned())),
+        Ok(status) => Err(proxy_error(format!("answered {status} for {target}"))),
+        Err(error) => Err(proxy_error(format!("gave no tunnel to {target}: {error}"))),
     }
 }
 
-async fn encrypt(url: &Url, stream: Box<dyn Stream>, verify: bool) -> io::Result<Box<dyn Stream>> {
+async fn wrap_tls(url: &Url, stream: Box<dyn Stream>, verify: bool) -> io::Result<Box<dyn Stream>> {
     let roots = if verify { Roots::default().with_host_store() } else { Roots::default() };
     let clients = TlsClients::new(&roots, &ControlTime::default());
     let client = clients.client(&TlsOptions::default(), verify, alpn::HTTP_1);
     let name = url.host().and_then(|host| server_name(&host));
     let name = name.ok_or_else(|| io::Error::other("its host is no name for TLS"))?;
-    Ok(Box::new(client.map_err(io::Error::other)?.begin(&name).over(stream).await?))
+    Ok(Box::new(client.map_err(io::Error::other)?.new_handshake(&name).connect(stream).await?))
 }
 
-fn failed(url: &str, cause: impl ToString) -> ConnectError {
+fn websocket_error(url: &str, cause: impl ToString) -> ConnectError {
     ConnectError::WebSocket { url: url.to_owned(), cause: cause.to_string() }
 }

@@ -25,35 +25,35 @@ use std::time::{Duration, Instant};
 
 /// If the wall and monotonic clocks diverge by more than this, the wall clock was stepped. Gradual
 /// adjustments affect both clocks equally.
-const STEP: Duration = Duration::from_millis(1);
+const CLOCK_STEP_THRESHOLD: Duration = Duration::from_millis(1);
 
 /// Enables receive timestamps on `socket`, if the kernel allows it. Call this before connecting.
-pub fn ask_for_stamps(socket: &impl AsFd) {
+pub fn enable_timestamps(socket: &impl AsFd) {
     /// A socket that stays open to keep timestamping enabled. The kernel patches its own code when
     /// the first user enables timestamps and the last disables them, which would otherwise happen
     /// on every check.
-    static KEEPER: OnceLock<Option<UdpSocket>> = OnceLock::new();
-    KEEPER.get_or_init(|| {
-        let keeper = UdpSocket::bind(("127.0.0.1", 0)).ok()?;
-        Timestamping.set(&keeper, &wanted()).ok().map(|()| keeper)
+    static PERSISTENT_SOCKET: OnceLock<Option<UdpSocket>> = OnceLock::new();
+    PERSISTENT_SOCKET.get_or_init(|| {
+        let persistent = UdpSocket::bind(("127.0.0.1", 0)).ok()?;
+        Timestamping.set(&persistent, &timestamp_flags()).ok().map(|()| persistent)
     });
-    let _without = Timestamping.set(socket, &wanted());
+    let _result = Timestamping.set(socket, &timestamp_flags());
 }
 
-fn wanted() -> TimestampingFlag {
+fn timestamp_flags() -> TimestampingFlag {
     TimestampingFlag::SOF_TIMESTAMPING_RX_SOFTWARE | TimestampingFlag::SOF_TIMESTAMPING_SOFTWARE
 }
 
 /// Simultaneous readings of the monotonic and wall clocks.
 #[derive(Debug, Clone, Copy)]
-pub(super) struct Reading {
+pub(super) struct ClockPair {
     monotonic: Instant,
     wall: Duration,
 }
 
-impl Reading {
+impl ClockPair {
     fn now() -> Self {
-        Self::new(clock::both())
+        Self::new(clock::monotonic_and_wall())
     }
 
     pub(super) fn new((monotonic, wall): (Instant, Duration)) -> Self {
@@ -61,26 +61,26 @@ impl Reading {
     }
 
     /// Returns `true` if the wall clock was stepped since `earlier`.
-    pub(super) fn was_set_since(&self, earlier: &Self) -> bool {
+    pub(super) fn was_stepped_since(&self, earlier: &Self) -> bool {
         let elapsed = self.monotonic.saturating_duration_since(earlier.monotonic);
-        let by_wall = self.wall.checked_sub(earlier.wall);
-        by_wall.is_none_or(|by_wall| by_wall.abs_diff(elapsed) > STEP)
+        let wall_elapsed = self.wall.checked_sub(earlier.wall);
+        wall_elapsed.is_none_or(|wall_elapsed| wall_elapsed.abs_diff(elapsed) > CLOCK_STEP_THRESHOLD)
     }
 
     /// Converts a wall clock timestamp (since the Unix epoch) to the monotonic clock.
-    pub(super) fn carry_over(&self, stamp: Duration) -> Option<Instant> {
-        match self.wall.checked_sub(stamp) {
-            Some(before) => self.monotonic.checked_sub(before),
-            None => self.monotonic.checked_add(stamp - self.wall),
+    pub(super) fn instant_from_wall(&self, timestamp: Duration) -> Option<Instant> {
+        match self.wall.checked_sub(timestamp) {
+            Some(age) => self.monotonic.checked_sub(age),
+            None => self.monotonic.checked_add(timestamp - self.wall),
         }
     }
 
     /// Converts a packet timestamp to an `Instant`. Returns `None` if it is not between `earlier`
     /// and this reading, or if the wall clock was stepped in between.
-    fn place(&self, stamp: Duration, earlier: &Self) -> Option<Instant> {
+    fn arrival_time(&self, timestamp: Duration, earlier: &Self) -> Option<Instant> {
         let at =
-            self.carry_over(stamp).filter(|at| (earlier.monotonic..=self.monotonic).contains(at));
-        if self.was_set_since(earlier) { None } else { at }
+            self.instant_from_wall(timestamp).filter(|at| (earlier.monotonic..=self.monotonic).contains(at));
+        if self.was_stepped_since(earlier) { None } else { at }
     }
 }
 
@@ -91,55 +91,55 @@ pub struct Arrival {
     /// The sender, if the socket is not connected.
     pub from: Option<SocketAddr>,
     /// When the data arrived. Falls back to `read_at` if there is no usable timestamp.
-    pub at: Instant,
+    pub arrived_at: Instant,
     /// When the data was read.
-    pub read: Instant,
+    pub read_at: Instant,
 }
 
 /// A suitably aligned buffer for one timestamp control message.
 #[derive(Debug)]
 #[repr(align(8))]
-struct Control([u8; cmsg_space::<Timestamps>()]);
+struct CmsgBuffer([u8; cmsg_space::<Timestamps>()]);
 
 /// Reads from a socket and reports kernel receive timestamps.
 #[derive(Debug)]
-pub struct Arrivals {
-    opened: Reading,
+pub struct TimestampedReader {
+    opened: ClockPair,
 }
 
-impl Arrivals {
+impl TimestampedReader {
     /// Creates a reader for a new socket on which [`enable_timestamps`] was called. Timestamps from
     /// before this call are ignored.
     pub fn new() -> Self {
-        Self { opened: Reading::now() }
+        Self { opened: ClockPair::now() }
     }
 
     /// Calls `recvmsg(2)` once.
     pub fn receive(&self, socket: &impl AsRawFd, buffer: &mut [u8]) -> io::Result<Arrival> {
         let mut slices = [IoSliceMut::new(buffer)];
-        let mut control = Control([0; _]);
+        let mut control = CmsgBuffer([0; _]);
         let message = recvmsg::<SockaddrStorage>(
             socket.as_raw_fd(),
             &mut slices,
             Some(&mut control.0[..]),
             MsgFlags::empty(),
         )?;
-        let now = Reading::now();
-        let stamp =
-            message.cmsgs().ok().and_then(|messages| messages.into_iter().find_map(software));
-        let at = stamp.and_then(|stamp| now.place(stamp, &self.opened)).unwrap_or(now.monotonic);
+        let now = ClockPair::now();
+        let timestamp =
+            message.cmsgs().ok().and_then(|messages| messages.into_iter().find_map(software_timestamp));
+        let arrived_at = timestamp.and_then(|timestamp| now.arrival_time(timestamp, &self.opened)).unwrap_or(now.monotonic);
         let from = message.address.as_ref().and_then(socket_address);
-        Ok(Arrival { bytes: message.bytes, from, at, read: now.monotonic })
+        Ok(Arrival { bytes: message.bytes, from, arrived_at, read_at: now.monotonic })
     }
 }
 
-impl Default for Arrivals {
+impl Default for TimestampedReader {
     fn default() -> Self {
         Self::new()
     }
 }
 
-fn software(message: ControlMessageOwned) -> Option<Duration> {
+fn software_timestamp(message: ControlMessageOwned) -> Option<Duration> {
     let ControlMessageOwned::ScmTimestampsns(stamps) = message else { return None };
     let seconds = u64::try_from(stamps.system.tv_sec()).ok().filter(|seconds| *seconds > 0)?;
     Some(Duration::new(seconds, u32::try_from(stamps.system.tv_nsec()).ok()?))
@@ -160,25 +160,25 @@ mod tests {
     const MS: Duration = Duration::from_millis(1);
 
     #[test]
-    fn a_stamp_is_placed_on_the_monotonic_clock() {
-        let opened = Reading { monotonic: clock::monotonic(), wall: EPOCH };
-        let now = Reading { monotonic: opened.monotonic + MS * 30, wall: EPOCH + MS * 30 };
-        let place = |stamp| now.place(stamp, &opened).map(|at| at - opened.monotonic);
-        assert_eq!(place(EPOCH + MS * 10), Some(MS * 10));
-        assert_eq!(place(EPOCH), Some(Duration::ZERO));
-        assert_eq!(place(EPOCH + MS * 31), None, "in the future");
-        assert_eq!(place(EPOCH - MS), None, "before the socket was opened");
-        assert_eq!(place(Duration::ZERO), None);
+    fn timestamp_converts_to_monotonic_time() {
+        let opened = ClockPair { monotonic: clock::monotonic(), wall: EPOCH };
+        let now = ClockPair { monotonic: opened.monotonic + MS * 30, wall: EPOCH + MS * 30 };
+        let offset_of = |timestamp| now.arrival_time(timestamp, &opened).map(|at| at - opened.monotonic);
+        assert_eq!(offset_of(EPOCH + MS * 10), Some(MS * 10));
+        assert_eq!(offset_of(EPOCH), Some(Duration::ZERO));
+        assert_eq!(offset_of(EPOCH + MS * 31), None, "in the future");
+        assert_eq!(offset_of(EPOCH - MS), None, "before the socket was opened");
+        assert_eq!(offset_of(Duration::ZERO), None);
     }
 
     #[test]
-    fn a_wall_clock_that_was_set_is_not_believed() {
-        let opened = Reading { monotonic: clock::monotonic(), wall: EPOCH };
+    fn timestamp_is_ignored_after_wall_clock_step() {
+        let opened = ClockPair { monotonic: clock::monotonic(), wall: EPOCH };
         let later = opened.monotonic + MS * 30;
         for wall in [EPOCH + MS * 28, EPOCH + MS * 32, EPOCH - MS * 3_600, EPOCH * 2] {
-            let now = Reading { monotonic: later, wall };
-            for back in [1, 10, 29] {
-                assert_eq!(now.place(wall - MS * back, &opened), None, "{wall:?} {back}");
+            let now = ClockPair { monotonic: later, wall };
+            for age_ms in [1, 10, 29] {
+                assert_eq!(now.arrival_time(wall - MS * age_ms, &opened), None, "{wall:?} {age_ms}");
             }
         }
     }

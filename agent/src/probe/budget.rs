@@ -17,61 +17,61 @@ use std::sync::atomic::{AtomicUsize, Ordering};
 /// A memory budget shared by the response bodies of all running checks.
 #[derive(Debug)]
 pub struct BodyBudget {
-    bytes: usize,
-    taken: AtomicUsize,
+    capacity: usize,
+    used: AtomicUsize,
 }
 
 impl BodyBudget {
     /// Creates a budget of `capacity` bytes.
-    pub fn new(bytes: usize) -> Self {
-        Self { bytes, taken: AtomicUsize::new(0) }
+    pub fn new(capacity: usize) -> Self {
+        Self { capacity, used: AtomicUsize::new(0) }
     }
 
     /// Creates an empty reservation for one check.
-    pub(super) fn share(&self) -> Share<'_> {
-        Share { budget: self, held: 0 }
+    pub(super) fn reservation(&self) -> Reservation<'_> {
+        Reservation { budget: self, reserved: 0 }
     }
 
     /// Claims `additional` bytes. Returns `false` and claims nothing if they aren't available.
-    fn take(&self, more: usize) -> bool {
-        let grown = |taken: usize| taken.checked_add(more).filter(|sum| *sum <= self.bytes);
+    fn try_acquire(&self, additional: usize) -> bool {
+        let add_within_capacity = |used: usize| used.checked_add(additional).filter(|sum| *sum <= self.capacity);
         // Relaxed is enough for a counter that guards no other memory.
-        self.taken.try_update(Ordering::Relaxed, Ordering::Relaxed, grown).is_ok()
+        self.used.try_update(Ordering::Relaxed, Ordering::Relaxed, add_within_capacity).is_ok()
     }
 }
 
 /// One check's portion of the budget, which is released on drop.
 #[derive(Debug)]
-pub(super) struct Share<'a> {
+pub(super) struct Reservation<'a> {
     budget: &'a BodyBudget,
-    held: usize,
+    reserved: usize,
 }
 
-impl Share<'_> {
-    /// Grows the reservation to at least `bytes`, in multiples of [`limits::BODIES_STEP`]. Bodies
+impl Reservation<'_> {
+    /// Grows the reservation to at least `bytes`, in multiples of [`limits::BODY_BUDGET_GRANULARITY`]. Bodies
     /// no larger than a sample are not counted.
-    pub(super) fn cover(&mut self, bytes: usize) -> Result<(), Failure> {
-        if bytes <= self.held || bytes <= MAX_SAMPLE_BYTES {
+    pub(super) fn grow_to(&mut self, bytes: usize) -> Result<(), Failure> {
+        if bytes <= self.reserved || bytes <= MAX_SAMPLE_BYTES {
             return Ok(());
         }
-        let wanted = bytes.next_multiple_of(limits::BODIES_STEP);
-        if !self.budget.take(wanted - self.held) {
-            return Err(self.spent());
+        let new_size = bytes.next_multiple_of(limits::BODY_BUDGET_GRANULARITY);
+        if !self.budget.try_acquire(new_size - self.reserved) {
+            return Err(self.exhausted_error());
         }
-        self.held = wanted;
+        self.reserved = new_size;
         Ok(())
     }
 
-    fn spent(&self) -> Failure {
-        let kib = self.budget.bytes / 1_024;
+    fn exhausted_error(&self) -> Failure {
+        let kib = self.budget.capacity / 1_024;
         let message = format!("the bodies of this agent's checks take the {kib} KiB that they may");
         Failure::unsupported(Reason::AgentFault, message)
     }
 }
 
-impl Drop for Share<'_> {
+impl Drop for Reservation<'_> {
     fn drop(&mut self) {
-        self.budget.taken.fetch_sub(self.held, Ordering::Relaxed);
+        self.budget.used.fetch_sub(self.reserved, Ordering::Relaxed);
     }
 }
 
@@ -80,41 +80,41 @@ mod tests {
     use super::*;
     use proptest::prelude::*;
 
-    const BYTES: usize = 10 * limits::BODIES_STEP;
+    const CAPACITY: usize = 10 * limits::BODY_BUDGET_GRANULARITY;
 
     proptest! {
         /// Reservations never exceed the budget, only fail when it is exhausted, and are released
         /// on drop.
         #[test]
-        fn shares_keep_to_the_budget(
-            moves in proptest::collection::vec((0usize..8, 0usize..BYTES + 9, any::<bool>()), 0..64),
+        fn reservations_stay_within_budget(
+            operations in proptest::collection::vec((0usize..8, 0usize..CAPACITY + 9, any::<bool>()), 0..64),
         ) {
-            let budget = BodyBudget::new(BYTES);
-            let mut shares: Vec<_> = (0..8).map(|_| budget.share()).collect();
-            for (index, bytes, ends) in moves {
-                if ends {
-                    shares[index] = budget.share();
+            let budget = BodyBudget::new(CAPACITY);
+            let mut reservations: Vec<_> = (0..8).map(|_| budget.reservation()).collect();
+            for (index, bytes, release_first) in operations {
+                if release_first {
+                    reservations[index] = budget.reservation();
                 }
-                let (before, held) = (budget.taken.load(Ordering::Relaxed), shares[index].held);
-                let covered = shares[index].cover(bytes);
-                let free = BYTES - before + held;
-                prop_assert_eq!(covered.is_ok(), bytes <= MAX_SAMPLE_BYTES || bytes <= free, "{}", bytes);
-                let all: usize = shares.iter().map(|share| share.held).sum();
-                prop_assert_eq!(all, budget.taken.load(Ordering::Relaxed));
-                prop_assert!(all <= BYTES);
-                prop_assert!(covered.is_err() || bytes <= MAX_SAMPLE_BYTES || shares[index].held >= bytes);
+                let (used_before, reserved) = (budget.used.load(Ordering::Relaxed), reservations[index].reserved);
+                let result = reservations[index].grow_to(bytes);
+                let free = CAPACITY - used_before + reserved;
+                prop_assert_eq!(result.is_ok(), bytes <= MAX_SAMPLE_BYTES || bytes <= free, "{}", bytes);
+                let total: usize = reservations.iter().map(|reservation| reservation.reserved).sum();
+                prop_assert_eq!(total, budget.used.load(Ordering::Relaxed));
+                prop_assert!(total <= CAPACITY);
+                prop_assert!(result.is_err() || bytes <= MAX_SAMPLE_BYTES || reservations[index].reserved >= bytes);
             }
-            drop(shares);
-            prop_assert_eq!(budget.taken.load(Ordering::Relaxed), 0);
+            drop(reservations);
+            prop_assert_eq!(budget.used.load(Ordering::Relaxed), 0);
         }
     }
 
     #[test]
-    fn a_spent_budget_accuses_nobody_and_names_itself() {
-        let budget = BodyBudget::new(2 * limits::BODIES_STEP);
-        let failure = budget.share().cover(2 * limits::BODIES_STEP + 1).expect_err("too much");
+    fn exhausted_budget_reports_agent_fault() {
+        let budget = BodyBudget::new(2 * limits::BODY_BUDGET_GRANULARITY);
+        let failure = budget.reservation().grow_to(2 * limits::BODY_BUDGET_GRANULARITY + 1).expect_err("too much");
         assert_eq!(failure.reason, Reason::AgentFault);
-        let kib = 2 * limits::BODIES_STEP / 1_024;
+        let kib = 2 * limits::BODY_BUDGET_GRANULARITY / 1_024;
         assert!(failure.message.contains(&format!("{kib} KiB")), "{}", failure.message);
     }
 }

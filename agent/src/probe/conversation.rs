@@ -5,11 +5,11 @@
 //! the handshake as `tls`.
 
 use super::deadline::{Deadline, Phase};
-use super::dial::{add, secure, since};
+use super::dial::{add_duration, handshake_tls, elapsed_since};
 use super::failure::Failure;
 use super::limits;
-use super::tls::{Handshake, judge_read};
-use super::wire::{Stamped, Wire};
+use super::tls::{Handshake, classify_read_error};
+use super::wire::{TimedStream, TimedTcpStream};
 use crate::clock;
 use bytes::BufMut;
 use hyperverge_protocol::limits::MAX_SAMPLE_BYTES;
@@ -23,138 +23,138 @@ use tokio_rustls::client::TlsStream;
 #[derive(Debug)]
 pub struct Conversation<'a> {
     stream: Stream,
-    shown: &'a str,
+    display_name: &'a str,
     /// All data received from the target.
-    heard: Vec<u8>,
+    received: Vec<u8>,
     /// Offset in `received` of the response to the last message sent.
-    turn: usize,
+    response_start: usize,
     processing: Option<Duration>,
     transfer: Option<Duration>,
     /// Whether the server requested a client certificate and has not yet been seen to accept it.
-    unsettled: bool,
+    is_client_auth_pending: bool,
 }
 
 #[derive(Debug)]
 enum Stream {
-    Plain(Wire),
-    Tls(Box<TlsStream<Wire>>),
+    Plain(TimedTcpStream),
+    Tls(Box<TlsStream<TimedTcpStream>>),
     /// A tunnel through a proxy.
     Tunnel(Box<super::http::Stream>),
     /// The stream was consumed by a failed TLS handshake.
-    Gone,
+    Closed,
 }
 
 impl<'a> Conversation<'a> {
     /// Starts a conversation over an established connection.
-    pub fn new(wire: Wire, shown: &'a str) -> Self {
-        Self::over(Stream::Plain(wire.may_be_urgent()), shown)
+    pub fn new(wire: TimedTcpStream, display_name: &'a str) -> Self {
+        Self::from_stream(Stream::Plain(wire.allow_urgent_data()), display_name)
     }
 
     /// Starts a conversation through a proxy.
-    pub(super) fn through(tunnel: super::http::Stream, shown: &'a str) -> Self {
-        Self::over(Stream::Tunnel(Box::new(tunnel)), shown)
+    pub(super) fn from_tunnel(tunnel: super::http::Stream, display_name: &'a str) -> Self {
+        Self::from_stream(Stream::Tunnel(Box::new(tunnel)), display_name)
     }
 
-    fn over(stream: Stream, shown: &'a str) -> Self {
+    fn from_stream(stream: Stream, display_name: &'a str) -> Self {
         Self {
             stream,
-            shown,
-            heard: Vec::new(),
-            turn: 0,
+            display_name,
+            received: Vec::new(),
+            response_start: 0,
             processing: None,
             transfer: None,
-            unsettled: false,
+            is_client_auth_pending: false,
         }
     }
 
     /// Returns the target's name for use in messages.
-    pub fn shown(&self) -> &'a str {
-        self.shown
+    pub fn display_name(&self) -> &'a str {
+        self.display_name
     }
 
     /// Returns the data received since the last call to `send`.
-    pub fn answer(&self) -> &[u8] {
-        &self.heard[self.turn..]
+    pub fn response(&self) -> &[u8] {
+        &self.received[self.response_start..]
     }
 
     /// Returns all data received from the target.
-    pub fn heard(&self) -> &[u8] {
-        &self.heard
+    pub fn received(&self) -> &[u8] {
+        &self.received
     }
 
     /// Returns the start of the latest response.
     pub fn sample(&self) -> Vec<u8> {
-        let answer = self.answer();
-        answer[..answer.len().min(MAX_SAMPLE_BYTES)].to_vec()
+        let response = self.response();
+        response[..response.len().min(MAX_SAMPLE_BYTES)].to_vec()
     }
 
     /// Sends `bytes`. Data received after this point is treated as the response.
-    pub async fn say(&mut self, bytes: &[u8], deadline: &mut Deadline<'_>) -> Result<(), Failure> {
-        self.turn = self.heard.len();
-        let said = deadline.within(self.phase(), self.stream.write(bytes)).await;
-        said?.map_err(|error| self.broken(Some(&error)))
+    pub async fn send(&mut self, bytes: &[u8], deadline: &mut Deadline<'_>) -> Result<(), Failure> {
+        self.response_start = self.received.len();
+        let result = deadline.run_phase(self.phase(), self.stream.write(bytes)).await;
+        result?.map_err(|error| self.connection_failure(Some(&error)))
     }
 
     /// Waits for more data, and fails if the connection is closed. Use
     /// [`recv_or_eof`](Self::recv_or_eof) to allow a clean close.
-    pub async fn hear(&mut self, deadline: &mut Deadline<'_>) -> Result<(), Failure> {
-        match self.hear_or_end(deadline).await? {
+    pub async fn recv(&mut self, deadline: &mut Deadline<'_>) -> Result<(), Failure> {
+        match self.recv_or_eof(deadline).await? {
             true => Ok(()),
-            false => Err(self.ended()),
+            false => Err(self.unexpected_eof()),
         }
     }
 
     /// Returns the failure for a connection that the target closed prematurely.
-    pub fn ended(&self) -> Failure {
-        self.broken(None)
+    pub fn unexpected_eof(&self) -> Failure {
+        self.connection_failure(None)
     }
 
     /// Waits for more data. Returns `false` if the peer closed the connection cleanly.
-    pub async fn hear_or_end(&mut self, deadline: &mut Deadline<'_>) -> Result<bool, Failure> {
-        let room = limits::CONVERSATION_BYTES.saturating_sub(self.heard.len());
-        if room == 0 {
+    pub async fn recv_or_eof(&mut self, deadline: &mut Deadline<'_>) -> Result<bool, Failure> {
+        let remaining = limits::MAX_CONVERSATION_BYTES.saturating_sub(self.received.len());
+        if remaining == 0 {
             let message = format!(
                 "{} sent more than the limit of {} bytes",
-                self.shown,
-                limits::CONVERSATION_BYTES
+                self.display_name,
+                limits::MAX_CONVERSATION_BYTES
             );
             return Err(Failure::target(Reason::Response, message));
         }
 
-        let (began, waited) = (clock::monotonic(), self.stream.waited());
+        let (start, waited_before) = (clock::monotonic(), self.stream.wait_time());
         let phase = self.phase();
-        let read = deadline.within(phase, self.stream.read(&mut self.heard, room)).await;
+        let read = deadline.run_phase(phase, self.stream.read(&mut self.received, remaining)).await;
         // Where possible, count only the time until the data arrived, excluding the agent's delay
         // in reading it.
-        let took = match &read {
-            Ok(Ok(_)) => self.stream.waited().saturating_sub(waited),
-            _ => since(began),
+        let elapsed = match &read {
+            Ok(Ok(_)) => self.stream.wait_time().saturating_sub(waited_before),
+            _ => elapsed_since(start),
         };
-        self.spent(phase, took);
+        self.add_phase_time(phase, elapsed);
 
-        let count = read?.map_err(|error| self.broken(Some(&error)))?;
-        self.unsettled &= count == 0;
+        let count = read?.map_err(|error| self.connection_failure(Some(&error)))?;
+        self.is_client_auth_pending &= count == 0;
         Ok(count > 0)
     }
 
     /// Upgrades the connection to TLS. Plaintext received earlier is not part of the next response.
-    pub async fn begin_tls(
+    pub async fn start_tls(
         &mut self,
         handshake: &Handshake,
         deadline: &mut Deadline<'_>,
-        seen: &mut Observation,
+        observation: &mut Observation,
     ) -> Result<(), Failure> {
-        self.turn = self.heard.len();
-        let Stream::Plain(wire) = std::mem::replace(&mut self.stream, Stream::Gone) else {
-            let message = format!("{} speaks TLS already", self.shown);
+        self.response_start = self.received.len();
+        let Stream::Plain(wire) = std::mem::replace(&mut self.stream, Stream::Closed) else {
+            let message = format!("{} speaks TLS already", self.display_name);
             return Err(Failure::unsupported(Reason::UnsupportedSpec, message));
         };
 
-        let secured = secure(handshake, self.shown, wire, deadline, seen).await?;
-        self.unsettled = secured.asked;
-        if handshake.offers_protocols() && secured.stream.get_ref().1.alpn_protocol().is_none() {
+        let secured = handshake_tls(handshake, self.display_name, wire, deadline, observation).await?;
+        self.is_client_auth_pending = secured.client_cert_requested;
+        if handshake.offers_alpn() && secured.stream.get_ref().1.alpn_protocol().is_none() {
             let message =
-                format!("{} agreed on none of the protocols that were offered (ALPN)", self.shown);
+                format!("{} agreed on none of the protocols that were offered (ALPN)", self.display_name);
             return Err(Failure::target(Reason::TlsHandshake, message));
         }
         self.stream = Stream::Tls(Box::new(secured.stream));
@@ -163,23 +163,23 @@ impl<'a> Conversation<'a> {
 
     /// Sends `bytes`, if not empty, and returns the response. This is excluded from the check's
     /// measurements.
-    pub async fn part(&mut self, words: &[u8]) -> io::Result<Vec<u8>> {
-        if !words.is_empty() {
-            self.stream.write(words).await?;
+    pub async fn exchange_untimed(&mut self, bytes: &[u8]) -> io::Result<Vec<u8>> {
+        if !bytes.is_empty() {
+            self.stream.write(bytes).await?;
         }
-        let mut heard = Vec::new();
-        let count = self.stream.read(&mut heard, limits::LINE_BYTES).await?;
-        self.unsettled &= count == 0;
-        Ok(heard)
+        let mut response = Vec::new();
+        let count = self.stream.read(&mut response, limits::MAX_LINE_BYTES).await?;
+        self.is_client_auth_pending &= count == 0;
+        Ok(response)
     }
 
     /// Checks the result of [`exchange_untimed`](Self::exchange_untimed). Errors are ignored unless
     /// the server rejected the client certificate.
-    pub fn parted(&mut self, how: io::Result<()>) -> Result<(), Failure> {
-        match how {
-            Err(error) if self.unsettled => {
-                self.unsettled = false;
-                judge_read(self.shown, &error).map_or(Ok(()), Err)
+    pub fn check_untimed_result(&mut self, result: io::Result<()>) -> Result<(), Failure> {
+        match result {
+            Err(error) if self.is_client_auth_pending => {
+                self.is_client_auth_pending = false;
+                classify_read_error(self.display_name, &error).map_or(Ok(()), Err)
             }
             _ => Ok(()),
         }
@@ -190,79 +190,79 @@ impl<'a> Conversation<'a> {
     /// In TLS 1.3, the server verifies the client certificate after the handshake. If the server
     /// has sent nothing since, this shuts down the connection and waits to see whether the
     /// certificate is rejected.
-    pub async fn end(&mut self, deadline: &mut Deadline<'_>) -> Result<(), Failure> {
+    pub async fn finish(&mut self, deadline: &mut Deadline<'_>) -> Result<(), Failure> {
         let Stream::Tls(stream) = &mut self.stream else { return Ok(()) };
-        if !self.unsettled {
+        if !self.is_client_auth_pending {
             return Ok(());
         }
 
-        let farewell = async {
+        let drain = async {
             stream.shutdown().await?;
-            let mut rest = [0; 256];
-            let mut heard = 0;
-            while heard < limits::CONVERSATION_BYTES {
-                match stream.read(&mut rest).await? {
+            let mut buf = [0; 256];
+            let mut bytes_read = 0;
+            while bytes_read < limits::MAX_CONVERSATION_BYTES {
+                match stream.read(&mut buf).await? {
                     0 => break,
-                    count => heard += count,
+                    count => bytes_read += count,
                 }
             }
             Ok(())
         };
-        let patience = limits::FAREWELL_PATIENCE.min(deadline.remaining(clock::monotonic()));
+        let timeout = limits::GRACEFUL_CLOSE_TIMEOUT.min(deadline.remaining(clock::monotonic()));
         // A timeout or a plain disconnect doesn't imply that the certificate was rejected.
-        match tokio::time::timeout(patience, farewell).await {
-            Ok(Err(error)) => judge_read(self.shown, &error).map_or(Ok(()), Err),
+        match tokio::time::timeout(timeout, drain).await {
+            Ok(Err(error)) => classify_read_error(self.display_name, &error).map_or(Ok(()), Err),
             _ => Ok(()),
         }
     }
 
     /// Writes the measured phases into the observation.
-    pub fn note(&self, seen: &mut Observation) {
-        add(&mut seen.phases.processing, self.processing);
-        add(&mut seen.phases.transfer, self.transfer);
-        seen.body_bytes = u64::try_from(self.heard.len()).unwrap_or(u64::MAX);
+    pub fn record_timings(&self, observation: &mut Observation) {
+        add_duration(&mut observation.phases.processing, self.processing);
+        add_duration(&mut observation.phases.transfer, self.transfer);
+        observation.body_bytes = u64::try_from(self.received.len()).unwrap_or(u64::MAX);
     }
 
     fn phase(&self) -> Phase {
-        if self.heard.is_empty() { Phase::Processing } else { Phase::Transfer }
+        if self.received.is_empty() { Phase::Processing } else { Phase::Transfer }
     }
 
-    fn spent(&mut self, phase: Phase, took: Duration) {
+    fn add_phase_time(&mut self, phase: Phase, elapsed: Duration) {
         let phase = match phase {
             Phase::Processing => &mut self.processing,
             _ => &mut self.transfer,
         };
-        add(phase, took);
+        add_duration(phase, elapsed);
     }
 
     /// Builds the failure for a connection that was closed or reset prematurely.
-    fn broken(&self, error: Option<&io::Error>) -> Failure {
-        if let Some(failure) = error.and_then(Failure::of_this_host) {
+    fn connection_failure(&self, error: Option<&io::Error>) -> Failure {
+        if let Some(failure) = error.and_then(Failure::from_local_error) {
             return failure;
         }
-        if let Some(failure) = error.and_then(|error| judge_read(self.shown, error)) {
+        if let Some(failure) = error.and_then(|error| classify_read_error(self.display_name, error)) {
             return failure;
         }
 
         let reset = error.is_some_and(|error| error.kind() == io::ErrorKind::ConnectionReset);
-        let how = if reset { "reset" } else { "closed" };
-        let (reason, when) = if self.heard.is_empty() {
+        let verb = if reset { "reset" } else { "closed" };
+        let (reason, when) = if self.received.is_empty() {
             (Reason::ResetProcessing, "without saying anything")
         } else {
             (Reason::ResetTransfer, "in the middle of the conversation")
         };
-        Failure::target(reason, format!("{} {how} the connection {when}", self.shown))
+        Failure::target(reason, format!("{} {verb} the connection {when}", self.display_name))
     }
 }
 
 impl Stream {
     /// Returns the total time spent waiting for the target.
-    fn waited(&self) -> Duration {
+    fn wait_time(&self) -> Duration {
         match self {
-            Self::Plain(wire) => wire.waited(),
-            Self::Tls(stream) => stream.waited(),
-            Self::Tunnel(stream) => stream.waited(),
-            Self::Gone => Duration::ZERO,
+            Self::Plain(wire) => wire.total_wait(),
+            Self::Tls(stream) => stream.total_wait(),
+            Self::Tunnel(stream) => stream.total_wait(),
+            Self::Closed => Duration::ZERO,
         }
     }
 
@@ -277,21 +277,21 @@ impl Stream {
                 stream.write_all(bytes).await?;
                 stream.flush().await
             }
-            Self::Gone => Err(io::ErrorKind::NotConnected.into()),
+            Self::Closed => Err(io::ErrorKind::NotConnected.into()),
         }
     }
 
     /// Appends up to `limit` bytes to `buf`. This is cancel safe.
     ///
     /// A TLS stream that ends without `close_notify` is treated as truncated, and returns an error.
-    async fn read(&mut self, heard: &mut Vec<u8>, room: usize) -> io::Result<usize> {
-        heard.reserve(room.min(limits::READ_BYTES));
-        let mut heard = heard.limit(room);
+    async fn read(&mut self, buf: &mut Vec<u8>, limit: usize) -> io::Result<usize> {
+        buf.reserve(limit.min(limits::READ_BUFFER_BYTES));
+        let mut buf = buf.limit(limit);
         match self {
-            Self::Plain(wire) => wire.read_buf(&mut heard).await,
-            Self::Tls(stream) => stream.read_buf(&mut heard).await,
-            Self::Tunnel(stream) => stream.read_buf(&mut heard).await,
-            Self::Gone => Err(io::ErrorKind::NotConnected.into()),
+            Self::Plain(wire) => wire.read_buf(&mut buf).await,
+            Self::Tls(stream) => stream.read_buf(&mut buf).await,
+            Self::Tunnel(stream) => stream.read_buf(&mut buf).await,
+            Self::Closed => Err(io::ErrorKind::NotConnected.into()),
         }
     }
 }

@@ -2,8 +2,8 @@
 //!
 //! Timings stay accurate even if a busy agent reads replies late. See [`super::arrival`].
 
-use super::arrival::{Arrival, Arrivals, ask_for_stamps};
-use super::connect::judge_error;
+use super::arrival::{Arrival, TimestampedReader, enable_timestamps};
+use super::connect::classify_connect_error;
 use super::failure::Failure;
 use hyperverge_protocol::outcome::Reason;
 use std::io;
@@ -15,33 +15,33 @@ use tokio::net::UdpSocket;
 #[derive(Debug)]
 pub struct DatagramSocket {
     socket: UdpSocket,
-    arrivals: Arrivals,
+    reader: TimestampedReader,
 }
 
 impl DatagramSocket {
     /// Wraps a UDP or ping socket that hasn't sent anything yet. Must be called from within a Tokio
     /// runtime.
     pub fn new(socket: StdSocket) -> io::Result<Self> {
-        ask_for_stamps(&socket);
+        enable_timestamps(&socket);
         socket.set_nonblocking(true)?;
-        Ok(Self { socket: UdpSocket::from_std(socket)?, arrivals: Arrivals::new() })
+        Ok(Self { socket: UdpSocket::from_std(socket)?, reader: TimestampedReader::new() })
     }
 
     /// Opens a UDP socket on a random port and connects it to `server`. The kernel then drops
     /// datagrams from other peers, and reports an error if the server's port is closed.
-    pub async fn connected(server: SocketAddr) -> Result<Self, Failure> {
-        let any: IpAddr = match server {
+    pub async fn connect(server: SocketAddr) -> Result<Self, Failure> {
+        let unspecified: IpAddr = match server {
             SocketAddr::V4(_) => Ipv4Addr::UNSPECIFIED.into(),
             SocketAddr::V6(_) => Ipv6Addr::UNSPECIFIED.into(),
         };
-        let opened = StdSocket::bind((any, 0)).and_then(Self::new);
+        let opened = StdSocket::bind((unspecified, 0)).and_then(Self::new);
         let socket = opened.map_err(|error| {
-            Failure::of_this_host(&error).unwrap_or_else(|| {
+            Failure::from_local_error(&error).unwrap_or_else(|| {
                 let message = format!("the agent's host cannot open a socket: {error}");
                 Failure::unsupported(Reason::AgentFault, message)
             })
         })?;
-        socket.socket().connect(server).await.map_err(|error| refusal(server, &error))?;
+        socket.socket().connect(server).await.map_err(|error| classify_datagram_error(server, &error))?;
         Ok(socket)
     }
 
@@ -53,18 +53,18 @@ impl DatagramSocket {
 
     /// Receives a datagram, truncating it to fit `buffer`. This is cancel safe.
     pub async fn receive(&mut self, buffer: &mut [u8]) -> io::Result<Arrival> {
-        let (socket, arrivals) = (&self.socket, &self.arrivals);
+        let (socket, reader) = (&self.socket, &self.reader);
         // Also wait for errors, because an ICMP error doesn't make the socket readable.
-        let wanted = Interest::READABLE | Interest::ERROR;
-        socket.async_io(wanted, || arrivals.receive(socket, buffer)).await
+        let interest = Interest::READABLE | Interest::ERROR;
+        socket.async_io(interest, || reader.receive(socket, buffer)).await
     }
 }
 
 /// Converts an error on a socket connected to `server` into a check failure.
-pub fn refusal(server: SocketAddr, error: &io::Error) -> Failure {
+pub fn classify_datagram_error(server: SocketAddr, error: &io::Error) -> Failure {
     if error.kind() == io::ErrorKind::ConnectionRefused {
         let message = format!("{server} says that nothing listens there");
         return Failure::target(Reason::ConnectRefused, message);
     }
-    judge_error(server, error)
+    classify_connect_error(server, error)
 }

@@ -52,7 +52,7 @@ pub enum Phase {
 }
 
 impl Phase {
-    fn timeout(self) -> (Reason, &'static str) {
+    fn timeout_reason(self) -> (Reason, &'static str) {
         match self {
             Self::Resolve => (Reason::TimeoutResolve, "resolving the name"),
             Self::Connect => (Reason::TimeoutConnect, "connecting"),
@@ -66,56 +66,56 @@ impl Phase {
 /// A check's deadline, backed by a single timer that all phases share.
 #[derive(Debug)]
 pub struct Deadline<'a> {
-    at: Instant,
+    expires_at: Instant,
     timeout: Span,
     timer: Pin<&'a mut Sleep>,
     /// How far the deadline has been extended, up to [`CHECK_GRACE_PERIOD`].
-    postponed: Duration,
+    extension: Duration,
 }
 
 impl<'a> Deadline<'a> {
     /// Creates a deadline. `timer` must fire at `expires_at`, which is `timeout` after the start of
     /// the check.
-    pub fn new(at: Instant, timeout: Span, timer: Pin<&'a mut Sleep>) -> Self {
-        Self { at, timeout, timer, postponed: Duration::ZERO }
+    pub fn new(expires_at: Instant, timeout: Span, timer: Pin<&'a mut Sleep>) -> Self {
+        Self { expires_at, timeout, timer, extension: Duration::ZERO }
     }
 
     /// Returns how far the deadline has been extended.
-    pub fn postponed(&self) -> Duration {
-        self.postponed
+    pub fn extension(&self) -> Duration {
+        self.extension
     }
 
     /// Runs `work` without counting it against the timeout. Gives up once the maximum extension is
     /// reached.
-    pub async fn aside(&mut self, work: impl Future<Output = ()>) {
-        let began = clock::monotonic();
-        let _late = tokio::time::timeout(CHECK_GRACE_PERIOD.saturating_sub(self.postponed), work).await;
-        self.postpone(super::dial::since(began));
+    pub async fn run_untimed(&mut self, work: impl Future<Output = ()>) {
+        let start = clock::monotonic();
+        let _result = tokio::time::timeout(CHECK_GRACE_PERIOD.saturating_sub(self.extension), work).await;
+        self.extend(super::dial::elapsed_since(start));
     }
 
     /// Extends the deadline so that at least `min_remaining` is left, up to the maximum extension.
-    pub fn reserve(&mut self, least: Duration) {
-        self.postpone((clock::monotonic() + least).saturating_duration_since(self.at));
+    pub fn ensure_remaining(&mut self, min_remaining: Duration) {
+        self.extend((clock::monotonic() + min_remaining).saturating_duration_since(self.expires_at));
     }
 
-    fn postpone(&mut self, by: Duration) {
-        let by = by.min(CHECK_GRACE_PERIOD.saturating_sub(self.postponed));
-        (self.at, self.postponed) = (self.at + by, self.postponed + by);
-        self.timer.as_mut().reset(self.at.into());
+    fn extend(&mut self, amount: Duration) {
+        let amount = amount.min(CHECK_GRACE_PERIOD.saturating_sub(self.extension));
+        (self.expires_at, self.extension) = (self.expires_at + amount, self.extension + amount);
+        self.timer.as_mut().reset(self.expires_at.into());
     }
 
-    pub fn end(&self) -> Instant {
-        self.at
+    pub fn expires_at(&self) -> Instant {
+        self.expires_at
     }
 
     /// Returns the time from `now` until the deadline.
     pub fn remaining(&self, now: Instant) -> Duration {
-        self.at.saturating_duration_since(now)
+        self.expires_at.saturating_duration_since(now)
     }
 
     /// Runs one phase of a check, failing if the deadline passes first. A result that is already
     /// available wins over the timeout, because the target wasn't late.
-    pub async fn within<F: Future>(&mut self, phase: Phase, work: F) -> Result<F::Output, Failure> {
+    pub async fn run_phase<F: Future>(&mut self, phase: Phase, work: F) -> Result<F::Output, Failure> {
         let mut work = pin!(work);
         let timer = &mut self.timer;
         let done = poll_fn(|cx| match work.as_mut().poll(cx) {
@@ -129,19 +129,19 @@ impl<'a> Deadline<'a> {
         // If the process was paused, all timers and sockets become ready at once. The runtime
         // handles socket events in batches, so yield several times to let this check's event
         // through. Otherwise one yield is enough.
-        let late = clock::monotonic().saturating_duration_since(self.at) > limits::HELD_UP;
-        for _ in 0..if late { limits::LAST_LOOKS } else { 1 } {
+        let was_paused = clock::monotonic().saturating_duration_since(self.expires_at) > limits::TIMER_LAG_THRESHOLD;
+        for _ in 0..if was_paused { limits::MAX_FINAL_POLLS } else { 1 } {
             tokio::task::yield_now().await;
             if let Poll::Ready(output) = poll_once(work.as_mut()).await {
                 return Ok(output);
             }
         }
-        Err(self.struck(phase))
+        Err(self.timeout_failure(phase))
     }
 
     /// Returns the failure for a timeout during `phase`.
-    pub fn struck(&self, phase: Phase) -> Failure {
-        ran_out(phase, self.timeout)
+    pub fn timeout_failure(&self, phase: Phase) -> Failure {
+        phase_timeout(phase, self.timeout)
     }
 }
 
@@ -149,25 +149,25 @@ impl<'a> Deadline<'a> {
 ///
 /// This catches a late response that was only accepted because the process was paused when the
 /// deadline passed.
-pub fn overrun(phases: &Phases, timeout: Span) -> Option<Failure> {
+pub fn detect_overrun(phases: &Phases, timeout: Span) -> Option<Failure> {
     let mut total = Duration::ZERO;
-    let in_order = [
+    let durations = [
         (Phase::Resolve, phases.resolve),
         (Phase::Connect, phases.connect),
         (Phase::Tls, phases.tls),
         (Phase::Processing, phases.processing),
         (Phase::Transfer, phases.transfer),
     ];
-    let too_long = in_order.into_iter().find(|(_, took)| {
-        total += took.unwrap_or_default();
+    let overrun_phase = durations.into_iter().find(|(_, elapsed)| {
+        total += elapsed.unwrap_or_default();
         total > timeout.0
     });
-    too_long.map(|(phase, _)| ran_out(phase, timeout))
+    overrun_phase.map(|(phase, _)| phase_timeout(phase, timeout))
 }
 
-fn ran_out(phase: Phase, timeout: Span) -> Failure {
-    let (reason, doing) = phase.timeout();
-    let message = format!("not done within {timeout}: the time ran out while {doing}");
+fn phase_timeout(phase: Phase, timeout: Span) -> Failure {
+    let (reason, activity) = phase.timeout_reason();
+    let message = format!("not done within {timeout}: the time ran out while {activity}");
     let failure = Failure::target(reason, message);
     if phase == Phase::Resolve { failure.before_target() } else { failure }
 }

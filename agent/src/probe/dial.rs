@@ -9,8 +9,8 @@ use super::connect::connect;
 use super::deadline::{Deadline, Phase};
 use super::failure::Failure;
 use super::route::Route;
-use super::tls::{self, Handshake, Secured};
-use super::wire::{Stamped, Wire};
+use super::tls::{self, Handshake, VerifiedStream};
+use super::wire::{TimedStream, TimedTcpStream};
 use crate::clock;
 use hyperverge_protocol::egress::Destination;
 use hyperverge_protocol::outcome::{FailedAddress, Observation};
@@ -23,70 +23,70 @@ pub async fn dial(
     destination: &Destination,
     port: u16,
     deadline: &mut Deadline<'_>,
-    seen: &mut Observation,
-) -> Result<Wire, Failure> {
-    let addresses = route.addresses_for(context, (destination, port), deadline, seen).await?;
-    let began = clock::monotonic();
+    observation: &mut Observation,
+) -> Result<TimedTcpStream, Failure> {
+    let addresses = route.resolve_endpoint(context, (destination, port), deadline, observation).await?;
+    let start = clock::monotonic();
     match connect(route.policy(context), &addresses, port, deadline).await {
         Ok(connected) => {
-            add(&mut seen.phases.connect, connected.took);
-            seen.address = Some(connected.address);
-            note_failed(seen, connected.failed);
+            add_duration(&mut observation.phases.connect, connected.duration);
+            observation.address = Some(connected.address);
+            record_failed_addresses(observation, connected.failed_addresses);
             Ok(connected.wire)
         }
-        Err(failed) => {
-            if failed.address.is_some() {
-                add(&mut seen.phases.connect, since(began));
-                seen.address = failed.address;
+        Err(error) => {
+            if error.address.is_some() {
+                add_duration(&mut observation.phases.connect, elapsed_since(start));
+                observation.address = error.address;
             }
-            Err(failed.failure)
+            Err(error.failure)
         }
     }
 }
 
 /// Performs a TLS handshake over `stream`. `display_name` identifies the target in messages.
-pub async fn secure<S: Stamped>(
+pub async fn handshake_tls<S: TimedStream>(
     handshake: &Handshake,
-    shown: &str,
+    display_name: &str,
     stream: S,
     deadline: &mut Deadline<'_>,
-    seen: &mut Observation,
-) -> Result<Secured<S>, Failure> {
-    let began = clock::monotonic();
-    let waited = stream.waited();
-    let shaken = deadline.within(Phase::Tls, Box::pin(handshake.over(stream))).await;
-    let took = since(began);
-    let shaken = shaken.map(|shaken| shaken.map_err(|error| handshake.failure(shown, &error)));
-    let shaken = shaken.flatten();
+    observation: &mut Observation,
+) -> Result<VerifiedStream<S>, Failure> {
+    let start = clock::monotonic();
+    let waited_before = stream.total_wait();
+    let result = deadline.run_phase(Phase::Tls, Box::pin(handshake.connect(stream))).await;
+    let elapsed = elapsed_since(start);
+    let result = result.map(|result| result.map_err(|error| handshake.classify_error(display_name, &error)));
+    let result = result.flatten();
 
     // Where possible, count only the time spent waiting for the peer, excluding local read delays
     // and CPU time.
-    let peers = shaken.as_ref().map_or(took, |stream| stream.waited().saturating_sub(waited));
-    add(&mut seen.phases.tls, peers);
-    if let Some(facts) = handshake.facts(shaken.as_ref().ok()) {
-        tls::note(seen, facts);
+    let peer_time = result.as_ref().map_or(elapsed, |stream| stream.total_wait().saturating_sub(waited_before));
+    add_duration(&mut observation.phases.tls, peer_time);
+    if let Some(facts) = handshake.take_facts(result.as_ref().ok()) {
+        tls::record_facts(observation, facts);
     }
-    Ok(Secured { stream: shaken?, asked: handshake.asked() })
+    Ok(VerifiedStream { stream: result?, client_cert_requested: handshake.client_cert_requested() })
 }
 
 /// Records the addresses that failed before a connection succeeded.
-pub(super) fn note_failed(seen: &mut Observation, failed: Vec<FailedAddress>) {
-    for one in failed {
-        let known = &mut seen.details_mut().failed_addresses;
-        if !known.contains(&one) {
-            known.push(one);
+pub(super) fn record_failed_addresses(observation: &mut Observation, failed: Vec<FailedAddress>) {
+    for address in failed {
+        let recorded = &mut observation.details_mut().failed_addresses;
+        if !recorded.contains(&address) {
+            recorded.push(address);
         }
     }
 }
 
 /// Returns the monotonic time elapsed since `start`.
-pub fn since(began: Instant) -> Duration {
-    clock::monotonic().saturating_duration_since(began)
+pub fn elapsed_since(start: Instant) -> Duration {
+    clock::monotonic().saturating_duration_since(start)
 }
 
 /// Adds to a phase's duration, so that timings are summed across connections.
-pub fn add(phase: &mut Option<Duration>, took: impl Into<Option<Duration>>) {
-    if let Some(took) = took.into() {
-        *phase = Some(phase.unwrap_or_default() + took);
+pub fn add_duration(phase: &mut Option<Duration>, elapsed: impl Into<Option<Duration>>) {
+    if let Some(elapsed) = elapsed.into() {
+        *phase = Some(phase.unwrap_or_default() + elapsed);
     }
 }

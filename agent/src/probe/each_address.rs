@@ -1,10 +1,10 @@
 //! `network.each_address`: checks all of a target's IP addresses concurrently.
 
 use super::deadline::timed;
-use super::dial::{add, since};
+use super::dial::{add_duration, elapsed_since};
 use super::failure::Failure;
 use super::route::Route;
-use super::{CheckId, Prepared, ProbeContext};
+use super::{CheckId, PreparedMonitor, ProbeContext};
 use crate::clock;
 use futures_util::StreamExt;
 use futures_util::stream::FuturesUnordered;
@@ -26,46 +26,46 @@ pub(super) async fn run(
     spec: &MonitorSpec,
     check: &CheckId<'_>,
 ) -> Observation {
-    let (began, mut addresses) = (clock::monotonic(), Vec::new());
-    let lookup = timed!(spec.timeout(), |deadline, seen| {
+    let (start, mut addresses) = (clock::monotonic(), Vec::new());
+    let lookup = timed!(spec.timeout(), |deadline, observation| {
         async {
             let (route, destination) = (Route::new(&spec.network), destination(context, spec)?);
-            let found = route.addresses(context, &destination, &mut deadline, &mut seen).await?;
-            addresses.extend_from_slice(&found);
+            let resolved = route.resolve(context, &destination, &mut deadline, &mut observation).await?;
+            addresses.extend_from_slice(&resolved);
             Ok(())
         }
         .await
     });
-    let mut seen = lookup.seen;
+    let mut observation = lookup.seen;
     if let Err(failure) = lookup.judged {
-        failure.end(&mut seen);
-        return seen;
+        failure.end(&mut observation);
+        return observation;
     }
 
     addresses.sort_unstable();
     addresses.dedup();
     addresses.truncate(MAX_ADDRESSES);
 
-    let lookup_ms = u64::try_from(since(began).as_millis()).unwrap_or(u64::MAX);
-    let left = Span(spec.timeout().0.saturating_sub(Duration::from_millis(lookup_ms)));
-    let at = |address: IpAddr| {
-        let mut one = MonitorSpec { timeout: Some(left), ..spec.clone() };
-        (one.network.each_address, one.network.addresses) = (false, vec![address]);
-        async move { (address, Prepared::new(context, &one).run_once(context, check).await) }
+    let lookup_ms = u64::try_from(elapsed_since(start).as_millis()).unwrap_or(u64::MAX);
+    let remaining = Span(spec.timeout().0.saturating_sub(Duration::from_millis(lookup_ms)));
+    let check_address = |address: IpAddr| {
+        let mut address_spec = MonitorSpec { timeout: Some(remaining), ..spec.clone() };
+        (address_spec.network.each_address, address_spec.network.addresses) = (false, vec![address]);
+        async move { (address, PreparedMonitor::new(context, &address_spec).run_once(context, check).await) }
     };
-    let checks: FuturesUnordered<_> = addresses.into_iter().map(at).collect();
+    let checks: FuturesUnordered<_> = addresses.into_iter().map(check_address).collect();
 
-    let mut whole = merge_address_results(checks.collect().await);
-    add(&mut whole.phases.resolve, seen.phases.resolve);
-    whole
+    let mut merged = merge_address_results(checks.collect().await);
+    add_duration(&mut merged.phases.resolve, observation.phases.resolve);
+    merged
 }
 
 fn destination(context: &ProbeContext, spec: &MonitorSpec) -> Result<Destination, Failure> {
     if !spec.network.addresses.is_empty() {
         return Ok(Destination::Addresses(spec.network.addresses.clone()));
     }
-    let unreadable = |rule: String| Failure::unsupported(Reason::UnsupportedSpec, rule);
-    let host = parse_endpoint(&spec.connection_host()).map_err(|rule| unreadable(rule.to_string()))?;
+    let invalid_spec = |error: String| Failure::unsupported(Reason::UnsupportedSpec, error);
+    let host = parse_endpoint(&spec.connection_host()).map_err(|error| invalid_spec(error.to_string()))?;
     let allowed = context.0.egress.check_url_host(&host.url);
-    allowed.map_err(|rule| Failure::policy(Reason::PolicyAddress, &rule))
+    allowed.map_err(|error| Failure::policy(Reason::PolicyAddress, &error))
 }

@@ -15,27 +15,27 @@ pub struct Target {
     /// name.
     pub server_name: Option<ServerName<'static>>,
     /// The `host:port` to show in messages.
-    pub shown: String,
+    pub display_name: String,
 }
 
 impl Target {
     /// Parses a target, and checks its host against the egress policy as far as is possible without
     /// a DNS lookup.
-    pub fn new(text: &str, usual: Option<u16>, egress: &EgressPolicy) -> Result<Self, Failure> {
-        let refuse = |rule: &dyn std::fmt::Display| {
-            Failure::unsupported(Reason::UnsupportedSpec, format!("target {rule}"))
+    pub fn new(text: &str, default_port: Option<u16>, egress: &EgressPolicy) -> Result<Self, Failure> {
+        let invalid_target = |error: &dyn std::fmt::Display| {
+            Failure::unsupported(Reason::UnsupportedSpec, format!("target {error}"))
         };
-        let endpoint = parse_endpoint(text).map_err(|rule| refuse(&rule))?;
-        let port = endpoint.port.or(usual).ok_or_else(|| refuse(&"must name a port"))?;
-        let host = endpoint.url.host().ok_or_else(|| refuse(&"must name a host"))?;
+        let endpoint = parse_endpoint(text).map_err(|error| invalid_target(&error))?;
+        let port = endpoint.port.or(default_port).ok_or_else(|| invalid_target(&"must name a port"))?;
+        let host = endpoint.url.host().ok_or_else(|| invalid_target(&"must name a host"))?;
         let destination = egress
             .check_url_host(&endpoint.url)
-            .map_err(|rule| Failure::policy(Reason::PolicyAddress, &rule))?;
+            .map_err(|error| Failure::policy(Reason::PolicyAddress, &error))?;
         Ok(Self {
             destination,
             port,
             server_name: server_name(&host),
-            shown: format!("{host}:{port}"),
+            display_name: format!("{host}:{port}"),
         })
     }
 }
@@ -57,9 +57,9 @@ mod tests {
     use super::*;
 
     #[test]
-    fn a_target_is_shown_by_host_and_port() {
+    fn target_has_normalised_display_and_server_names() {
         let egress = EgressPolicy::default();
-        for (text, shown, name) in [
+        for (text, display_name, name) in [
             ("Db.Example.com:5432", "db.example.com:5432", Some("db.example.com")),
             ("db.example.com.:5432", "db.example.com.:5432", Some("db.example.com")),
             ("[2606:4700::1111]:443", "[2606:4700::1111]:443", Some("2606:4700::1111")),
@@ -70,19 +70,19 @@ mod tests {
             ),
         ] {
             let target = Target::new(text, None, &egress).expect(text);
-            assert_eq!(target.shown, shown);
+            assert_eq!(target.display_name, display_name);
             assert_eq!(target.server_name, name.and_then(|n| ServerName::try_from(n).ok()));
         }
     }
 
     #[test]
-    fn a_refused_address_is_policy() {
+    fn target_requires_allowed_address_and_port() {
         let egress = EgressPolicy::default();
-        let refused = Target::new("127.0.0.1:1", None, &egress).expect_err("loopback");
-        assert_eq!(refused.reason, Reason::PolicyAddress);
+        let forbidden = Target::new("127.0.0.1:1", None, &egress).expect_err("loopback");
+        assert_eq!(forbidden.reason, Reason::PolicyAddress);
         let portless = Target::new("example.com", None, &egress).expect_err("no port");
         assert_eq!(portless.reason, Reason::UnsupportedSpec);
-        let usual = Target::new("example.com", Some(123), &egress).expect("a usual port");
-        assert_eq!(usual.shown, "example.com:123");
+        let with_default_port = Target::new("example.com", Some(123), &egress).expect("a usual port");
+        assert_eq!(with_default_port.display_name, "example.com:123");
     }
 }

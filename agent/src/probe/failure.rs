@@ -60,8 +60,8 @@ impl Failure {
 
     /// Prepends `prefix` to the message.
     #[must_use]
-    pub fn named(self, place: &str) -> Self {
-        self.map_message(|message| message.prepend(place))
+    pub fn with_prefix(self, prefix: &str) -> Self {
+        self.map_message(|message| message.prepend(prefix))
     }
 
     /// Appends `suffix` to the message.
@@ -92,8 +92,8 @@ impl Failure {
 
     /// Returns a failure if `error` has a local cause. A lack of file descriptors, ports, memory or
     /// permissions is not the target's fault.
-    pub fn of_this_host(error: &io::Error) -> Option<Self> {
-        let (reason, what) = match Errno::from_io_error(error)? {
+    pub fn from_local_error(error: &io::Error) -> Option<Self> {
+        let (reason, detail) = match Errno::from_io_error(error)? {
             Errno::MFILE | Errno::NFILE => (Reason::AgentFault, "has no file descriptor left"),
             Errno::ADDRNOTAVAIL => (Reason::AgentFault, "has no local address or port left"),
             Errno::NOBUFS | Errno::NOMEM => (Reason::AgentFault, "has no memory left"),
@@ -104,33 +104,33 @@ impl Failure {
             }
             _ => return None,
         };
-        Some(Self::unsupported(reason, format!("the agent's host {what}")))
+        Some(Self::unsupported(reason, format!("the agent's host {detail}")))
     }
 
     /// Converts the failure into an agent fault if the check ran far past its timeout.
     ///
     /// That means that the process was stopped, suspended or overloaded, which could explain even a
     /// closed connection.
-    pub fn unless_stalled(self, took: Duration, timeout: Span) -> Self {
-        let over = took.saturating_sub(timeout.0);
-        if over <= limits::STALL || !matches!(self.outcome, Outcome::Fail | Outcome::Degraded) {
+    pub fn ignore_if_stalled(self, elapsed: Duration, timeout: Span) -> Self {
+        let overrun = elapsed.saturating_sub(timeout.0);
+        if overrun <= limits::STALL_THRESHOLD || !matches!(self.outcome, Outcome::Fail | Outcome::Degraded) {
             return self;
         }
-        let millis = over.as_millis();
+        let millis = overrun.as_millis();
         let message =
             format!("the agent's host stalled: the check ended {millis} ms after its timeout");
         Self::unsupported(Reason::AgentFault, message)
     }
 
     /// Sets the observation's outcome, reason and message from this failure.
-    pub fn end(self, seen: &mut Observation) {
-        seen.outcome = self.outcome;
-        seen.reason = Some(self.reason);
-        seen.set_message(self.into_message());
+    pub fn apply_to(self, observation: &mut Observation) {
+        observation.outcome = self.outcome;
+        observation.reason = Some(self.reason);
+        observation.set_message(self.into_message());
     }
 
     /// Converts the failure into an observation with no measurements.
-    pub fn bare(self) -> Observation {
+    pub fn into_observation(self) -> Observation {
         Observation {
             metadata: Some(self.metadata),
             ..Observation::new(self.outcome, Some(self.reason), self.message)
@@ -142,42 +142,42 @@ impl Failure {
     ///
     /// DNS and proxy failures don't count as the expected failure, or a typo in the hostname would
     /// look like a working firewall. Local failures are also returned unchanged.
-    fn inverted(self) -> Option<Self> {
+    fn invert(self) -> Option<Self> {
         match self.outcome {
             Outcome::Fail if !self.before_target => None,
-            Outcome::Degraded => Some(Self::succeeded()),
+            Outcome::Degraded => Some(Self::unexpected_success()),
             _ => Some(self),
         }
     }
 
-    fn succeeded() -> Self {
+    fn unexpected_success() -> Self {
         Self::target(Reason::Inverted, "succeeded, though it is expected to fail")
     }
 }
 
 /// Applies `invert: true`, under which the target is expected to fail.
-pub fn inverted(judged: Result<(), Failure>) -> Result<(), Failure> {
-    match judged {
-        Ok(()) => Err(Failure::succeeded()),
-        Err(failure) => failure.inverted().map_or(Ok(()), Err),
+pub fn invert_result(result: Result<(), Failure>) -> Result<(), Failure> {
+    match result {
+        Ok(()) => Err(Failure::unexpected_success()),
+        Err(failure) => failure.invert().map_or(Ok(()), Err),
     }
 }
 
 /// Converts a target failure into an agent fault if the host was suspended during the check. Timers
 /// stop during suspend, and the peer may have closed the connection in the meantime.
-pub fn ignore_if_suspended(judged: Result<(), Failure>, slept: Duration) -> Result<(), Failure> {
-    let accuses = |failure: &Failure| matches!(failure.outcome, Outcome::Fail | Outcome::Degraded);
-    if slept <= limits::SLEPT || !judged.as_ref().is_err_and(accuses) {
-        return judged;
+pub fn ignore_if_suspended(result: Result<(), Failure>, suspended_for: Duration) -> Result<(), Failure> {
+    let blames_target = |failure: &Failure| matches!(failure.outcome, Outcome::Fail | Outcome::Degraded);
+    if suspended_for <= limits::SUSPEND_THRESHOLD || !result.as_ref().is_err_and(blames_target) {
+        return result;
     }
-    let message = format!("the agent's host slept for {} ms of the check", slept.as_millis());
+    let message = format!("the agent's host slept for {} ms of the check", suspended_for.as_millis());
     Err(Failure::unsupported(Reason::AgentFault, message))
 }
 
 impl From<Violation> for Failure {
-    fn from(judgement: Violation) -> Self {
-        let message = FailureMessage { text: judgement.message, metadata: judgement.metadata };
-        Self::new(judgement.outcome, judgement.reason, message)
+    fn from(violation: Violation) -> Self {
+        let message = FailureMessage { text: violation.message, metadata: violation.metadata };
+        Self::new(violation.outcome, violation.reason, message)
     }
 }
 
@@ -190,11 +190,11 @@ impl From<TlsOptionsError> for Failure {
 #[cfg(test)]
 mod tests {
     use super::*;
-    use crate::clock::{self, Moment};
+    use crate::clock::{self, ClockReading};
     use hyperverge_protocol::limits::MAX_MESSAGE_BYTES;
 
     #[test]
-    fn what_this_host_lacks_is_never_the_targets_fault() {
+    fn local_errors_are_not_blamed_on_target() {
         for (errno, reason) in [
             (Errno::MFILE, Reason::AgentFault),
             (Errno::NFILE, Reason::AgentFault),
@@ -203,59 +203,59 @@ mod tests {
             (Errno::PERM, Reason::UnsupportedPermission),
             (Errno::AFNOSUPPORT, Reason::UnsupportedFamily),
         ] {
-            let failure = Failure::of_this_host(&errno.into()).expect("ours");
+            let failure = Failure::from_local_error(&errno.into()).expect("ours");
             assert_eq!((failure.outcome, failure.reason), (Outcome::Unsupported, reason));
         }
         for errno in [Errno::CONNREFUSED, Errno::CONNRESET, Errno::TIMEDOUT, Errno::HOSTUNREACH] {
-            assert_eq!(Failure::of_this_host(&errno.into()), None, "{errno:?}");
+            assert_eq!(Failure::from_local_error(&errno.into()), None, "{errno:?}");
         }
     }
 
     #[test]
-    fn a_check_that_overran_its_timeout_by_far_accuses_nobody() {
+    fn large_timeout_overrun_is_agent_fault() {
         let timeout = Span::from_secs(10);
         let refused = Failure::target(Reason::ConnectRefused, "x");
-        for (took, outcome) in [
+        for (elapsed, outcome) in [
             (Duration::from_secs(1), Outcome::Fail),
-            (timeout.0 + limits::STALL, Outcome::Fail),
-            (timeout.0 + limits::STALL * 2, Outcome::Unsupported),
+            (timeout.0 + limits::STALL_THRESHOLD, Outcome::Fail),
+            (timeout.0 + limits::STALL_THRESHOLD * 2, Outcome::Unsupported),
         ] {
-            assert_eq!(refused.clone().unless_stalled(took, timeout).outcome, outcome, "{took:?}");
+            assert_eq!(refused.clone().ignore_if_stalled(elapsed, timeout).outcome, outcome, "{elapsed:?}");
         }
         let policy = Failure::policy(Reason::PolicyAddress, "x");
-        assert_eq!(policy.clone().unless_stalled(Duration::MAX, timeout), policy);
+        assert_eq!(policy.clone().ignore_if_stalled(Duration::MAX, timeout), policy);
     }
 
     #[test]
-    fn a_check_whose_host_slept_accuses_nobody() {
-        let began = Moment { boot_us: 5_000_000, monotonic: clock::monotonic() };
-        let ended = |boot_s: u64, awake_s| Moment {
-            boot_us: began.boot_us + Duration::from_secs(boot_s).as_micros() as i64,
-            monotonic: began.monotonic + Duration::from_secs(awake_s),
+    fn failure_during_suspend_is_agent_fault() {
+        let start = ClockReading { boot_us: 5_000_000, monotonic: clock::monotonic() };
+        let reading_after = |boot_s: u64, awake_s| ClockReading {
+            boot_us: start.boot_us + Duration::from_secs(boot_s).as_micros() as i64,
+            monotonic: start.monotonic + Duration::from_secs(awake_s),
         };
-        for (boot_s, awake_s, outcome, then) in [
+        for (boot_s, awake_s, outcome, expected) in [
             (9, 9, Outcome::Fail, Outcome::Fail),
             (3_600, 9, Outcome::Fail, Outcome::Unsupported),
             (3_600, 9, Outcome::Degraded, Outcome::Unsupported),
             (3_600, 9, Outcome::Policy, Outcome::Policy),
         ] {
             let failed = Err(Failure::new(outcome, Reason::TimeoutProcessing, "x"));
-            let judged = ignore_if_suspended(failed, began.slept_until(&ended(boot_s, awake_s)));
-            let failure = judged.expect_err("a failure stays one");
-            assert_eq!(failure.outcome, then, "{boot_s} {awake_s} {outcome:?}");
-            assert_eq!(failure.reason == Reason::AgentFault, then != outcome);
+            let result = ignore_if_suspended(failed, start.suspended_duration(&reading_after(boot_s, awake_s)));
+            let failure = result.expect_err("a failure stays one");
+            assert_eq!(failure.outcome, expected, "{boot_s} {awake_s} {outcome:?}");
+            assert_eq!(failure.reason == Reason::AgentFault, expected != outcome);
         }
         // The two clocks aren't read atomically, so the difference can be slightly negative.
-        let earlier = Moment { boot_us: began.boot_us - 3, ..began };
-        assert_eq!(began.slept_until(&earlier), Duration::ZERO);
+        let earlier = ClockReading { boot_us: start.boot_us - 3, ..start };
+        assert_eq!(start.suspended_duration(&earlier), Duration::ZERO);
     }
 
     #[test]
-    fn inverting_turns_only_what_the_target_did() {
-        let of = |failure: Failure| inverted(Err(failure)).map_err(|failure| failure.reason);
-        assert_eq!(of(Failure::target(Reason::ConnectRefused, "x")), Ok(()));
-        assert_eq!(of(Failure::degraded(Reason::Latency, "x")), Err(Reason::Inverted));
-        assert_eq!(inverted(Ok(())), Err(Failure::succeeded()));
+    fn invert_only_affects_target_outcomes() {
+        let invert = |failure: Failure| invert_result(Err(failure)).map_err(|failure| failure.reason);
+        assert_eq!(invert(Failure::target(Reason::ConnectRefused, "x")), Ok(()));
+        assert_eq!(invert(Failure::degraded(Reason::Latency, "x")), Err(Reason::Inverted));
+        assert_eq!(invert_result(Ok(())), Err(Failure::unexpected_success()));
         // These failures come from the agent, not from the target.
         for failure in [
             Failure::policy(Reason::PolicyAddress, "x"),
@@ -263,12 +263,12 @@ mod tests {
             Failure::target(Reason::DnsNxdomain, "x").before_target(),
             Failure::target(Reason::TimeoutConnect, "x").before_target(),
         ] {
-            assert_eq!(inverted(Err(failure.clone())), Err(failure));
+            assert_eq!(invert_result(Err(failure.clone())), Err(failure));
         }
     }
 
     #[test]
-    fn a_message_is_cut_between_characters() {
+    fn long_message_is_truncated_at_char_boundary() {
         let failure = Failure::target(Reason::Status, "é".repeat(MAX_MESSAGE_BYTES));
         assert_eq!(failure.message.len(), MAX_MESSAGE_BYTES);
         let failure = Failure::target(Reason::Status, format!("a{}", "é".repeat(MAX_MESSAGE_BYTES)));

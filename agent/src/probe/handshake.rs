@@ -34,7 +34,7 @@ nix::getsockopt_impl!(
 ///
 /// Returns `None` if the kernel doesn't report the round-trip time, or if the SYN was
 /// retransmitted, in which case the round-trip time differs from the connect time.
-pub(super) fn round_trip(socket: &impl AsFd) -> Option<Duration> {
+pub(super) fn round_trip_time(socket: &impl AsFd) -> Option<Duration> {
     /// Disables further queries after a truncated result. QEMU user mode returns only four bytes,
     /// which makes nix panic.
     static IS_TRUNCATED: AtomicBool = AtomicBool::new(false);
@@ -43,10 +43,10 @@ pub(super) fn round_trip(socket: &impl AsFd) -> Option<Duration> {
     }
 
     let socket = socket.as_fd();
-    let answer = std::panic::catch_unwind(|| TcpInfoOption.get(&socket));
-    let info = answer.inspect_err(|_| IS_TRUNCATED.store(true, Relaxed)).ok()?.ok()?;
-    let measured = info.rtt > 0 && info.total_retrans == 0;
-    measured.then(|| Duration::from_micros(info.rtt.into()))
+    let result = std::panic::catch_unwind(|| TcpInfoOption.get(&socket));
+    let info = result.inspect_err(|_| IS_TRUNCATED.store(true, Relaxed)).ok()?.ok()?;
+    let is_valid = info.rtt > 0 && info.total_retrans == 0;
+    is_valid.then(|| Duration::from_micros(info.rtt.into()))
 }
 
 #[cfg(test)]
@@ -55,12 +55,12 @@ mod tests {
     use std::net::{TcpListener, TcpStream, UdpSocket};
 
     #[test]
-    fn a_connection_on_this_host_takes_some_microseconds() {
+    fn loopback_connection_reports_round_trip_time() {
         let listener = TcpListener::bind("127.0.0.1:0").expect("a free port");
         let stream = TcpStream::connect(listener.local_addr().expect("bound")).expect("connected");
-        let took = round_trip(&stream).expect("measured");
-        assert!(took > Duration::ZERO && took < Duration::from_secs(1), "{took:?}");
-        let datagrams = UdpSocket::bind("127.0.0.1:0").expect("a free port");
-        assert_eq!(round_trip(&datagrams), None);
+        let rtt = round_trip_time(&stream).expect("measured");
+        assert!(rtt > Duration::ZERO && rtt < Duration::from_secs(1), "{rtt:?}");
+        let udp_socket = UdpSocket::bind("127.0.0.1:0").expect("a free port");
+        assert_eq!(round_trip_time(&udp_socket), None);
     }
 }

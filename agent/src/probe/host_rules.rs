@@ -22,7 +22,7 @@ pub struct HostRules {
 
 impl ProbeContext {
     /// Returns an error if the agent's host doesn't allow connections to `port`.
-    pub(super) fn judge_port(&self, port: u16) -> Result<(), Failure> {
+    pub(super) fn check_port_allowed(&self, port: u16) -> Result<(), Failure> {
         let ports = &self.0.rules.ports;
         if ports.is_empty() || ports.iter().any(|range| range.contains(&port)) {
             return Ok(());
@@ -32,9 +32,9 @@ impl ProbeContext {
     }
 
     /// Records a check of `host`, returning an error if it exceeds the per-target rate limit.
-    pub(super) fn judge_rate(&self, host: &str) -> Result<(), Failure> {
-        let mut rate = self.0.rate.lock().unwrap_or_else(PoisonError::into_inner);
-        if rate.try_acquire(host, clock::boot_us()) {
+    pub(super) fn check_rate_limit(&self, host: &str) -> Result<(), Failure> {
+        let mut limiter = self.0.rate_limiter.lock().unwrap_or_else(PoisonError::into_inner);
+        if limiter.try_acquire(host, clock::boot_us()) {
             return Ok(());
         }
         let message = format!(

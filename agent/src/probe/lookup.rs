@@ -8,7 +8,7 @@
 //! and the agent. It is `None` if the sockets didn't see the whole lookup, because TCP was used, a
 //! response is missing or the lookup was deduplicated.
 
-use super::arrival::{Arrivals, ask_for_stamps};
+use super::arrival::{TimestampedReader, enable_timestamps};
 use crate::clock;
 use hickory_resolver::net::runtime::{
     DnsUdpSocket, RuntimeProvider, TokioRuntimeProvider, TokioTime,
@@ -25,95 +25,95 @@ use tokio::io::Interest;
 use tokio::net::UdpSocket;
 
 /// A resolver whose lookups can be measured with [`timed`].
-pub type Resolver = hickory_resolver::Resolver<Provider>;
+pub type Resolver = hickory_resolver::Resolver<TimingProvider>;
 
 tokio::task_local! {
-    static NOTES: Cell<Notes>;
+    static LOOKUP_TIMING: Cell<LookupTiming>;
 }
 
 /// Timestamps of the queries and responses in one lookup.
 #[derive(Debug, Clone, Copy, Default)]
-struct Notes {
-    first_question: Option<Instant>,
-    last_answer: Option<Instant>,
+struct LookupTiming {
+    first_query_at: Option<Instant>,
+    last_response_at: Option<Instant>,
     /// Bitmask of the record types queried, for comparison with `answered_types`.
-    asked: u64,
-    answered: u64,
+    queried_types: u64,
+    answered_types: u64,
     /// Whether part of the lookup could not be timed.
-    unstamped: bool,
+    is_incomplete: bool,
 }
 
-impl Notes {
-    fn question(&mut self, message: &[u8], at: Instant) {
-        self.first_question.get_or_insert(at);
-        self.asked |= bit(message);
+impl LookupTiming {
+    fn record_query(&mut self, message: &[u8], at: Instant) {
+        self.first_query_at.get_or_insert(at);
+        self.queried_types |= query_type_bit(message);
     }
 
-    fn answer(&mut self, message: &[u8], at: Instant) {
-        self.last_answer = Some(at);
-        self.answered |= bit(message);
+    fn record_response(&mut self, message: &[u8], at: Instant) {
+        self.last_response_at = Some(at);
+        self.answered_types |= query_type_bit(message);
         // A truncated response is retried over TCP, which isn't timed.
-        self.unstamped |= message.get(2).is_some_and(|flags| flags & 0x02 != 0);
+        self.is_incomplete |= message.get(2).is_some_and(|flags| flags & 0x02 != 0);
     }
 
-    fn took(&self) -> Option<Duration> {
-        let all = self.asked != 0 && self.asked == self.answered && !self.unstamped;
-        all.then_some(self.last_answer?.saturating_duration_since(self.first_question?))
+    fn duration(&self) -> Option<Duration> {
+        let is_complete = self.queried_types != 0 && self.queried_types == self.answered_types && !self.is_incomplete;
+        is_complete.then_some(self.last_response_at?.saturating_duration_since(self.first_query_at?))
     }
 }
 
 /// Returns a bitmask for the record type in the question section of `message` (RFC 1035, section
 /// 4.1). A message without a question is treated as type 0.
-fn bit(message: &[u8]) -> u64 {
+fn query_type_bit(message: &[u8]) -> u64 {
     const HEADER_BYTES: usize = 12;
-    let kind = || {
+    let query_type = || {
         let mut rest = message.get(HEADER_BYTES..)?;
         loop {
-            let (length, behind) = rest.split_first()?;
-            rest = behind.get(usize::from(*length)..)?;
+            let (length, tail) = rest.split_first()?;
+            rest = tail.get(usize::from(*length)..)?;
             if *length == 0 {
                 return Some(u16::from_be_bytes(*rest.first_chunk()?));
             }
         }
     };
-    1 << (kind().unwrap_or(0) % 64)
+    1 << (query_type().unwrap_or(0) % 64)
 }
 
 /// Updates the timing of the current task's lookup, if there is one.
-fn note(write: impl FnOnce(&mut Notes)) {
+fn update_timing(update: impl FnOnce(&mut LookupTiming)) {
     // `try_with` fails outside a timed lookup, when there is nothing to record.
-    let _nobody = NOTES.try_with(|cell| {
-        let mut notes = cell.get();
-        write(&mut notes);
-        cell.set(notes);
+    let _result = LOOKUP_TIMING.try_with(|cell| {
+        let mut timing = cell.get();
+        update(&mut timing);
+        cell.set(timing);
     });
 }
 
 /// Marks the timing of the current task's lookup as incomplete.
-pub(super) fn doubt() {
-    note(|notes| notes.unstamped = true);
+pub(super) fn invalidate_timing() {
+    update_timing(|timing| timing.is_incomplete = true);
 }
 
 /// Runs `lookup`, returning its output and the name servers' response time, if known.
 pub async fn timed<F: Future>(lookup: F) -> (F::Output, Option<Duration>) {
-    let noted = async { (lookup.await, NOTES.with(Cell::get).took()) };
-    NOTES.scope(Cell::default(), noted).await
+    let future = async { (lookup.await, LOOKUP_TIMING.with(Cell::get).duration()) };
+    LOOKUP_TIMING.scope(Cell::default(), future).await
 }
 
 /// A Tokio runtime provider for hickory whose UDP sockets record lookup timings.
 #[derive(Clone, Default)]
-pub struct Provider(TokioRuntimeProvider);
+pub struct TimingProvider(TokioRuntimeProvider);
 
-impl fmt::Debug for Provider {
+impl fmt::Debug for TimingProvider {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         f.debug_struct("Provider").finish_non_exhaustive()
     }
 }
 
-impl RuntimeProvider for Provider {
+impl RuntimeProvider for TimingProvider {
     type Handle = <TokioRuntimeProvider as RuntimeProvider>::Handle;
     type Timer = TokioTime;
-    type Udp = Socket;
+    type Udp = TimingSocket;
     type Tcp = <TokioRuntimeProvider as RuntimeProvider>::Tcp;
 
     fn create_handle(&self) -> Self::Handle {
@@ -126,7 +126,7 @@ impl RuntimeProvider for Provider {
         from: Option<SocketAddr>,
         timeout: Option<Duration>,
     ) -> Pin<Box<dyn Send + Future<Output = Result<Self::Tcp, io::Error>>>> {
-        doubt();
+        invalidate_timing();
         self.0.connect_tcp(server, from, timeout)
     }
 
@@ -137,20 +137,20 @@ impl RuntimeProvider for Provider {
     ) -> Pin<Box<dyn Send + Future<Output = Result<Self::Udp, io::Error>>>> {
         Box::pin(async move {
             let socket = UdpSocket::bind(local).await?;
-            ask_for_stamps(&socket);
-            Ok(Socket { socket, arrivals: Arrivals::new() })
+            enable_timestamps(&socket);
+            Ok(TimingSocket { socket, arrivals: TimestampedReader::new() })
         })
     }
 }
 
 /// A UDP socket that records the timing of a single DNS query.
 #[derive(Debug)]
-pub struct Socket {
+pub struct TimingSocket {
     socket: UdpSocket,
-    arrivals: Arrivals,
+    arrivals: TimestampedReader,
 }
 
-impl DnsUdpSocket for Socket {
+impl DnsUdpSocket for TimingSocket {
     type Time = TokioTime;
 
     fn poll_recv_from(
@@ -164,7 +164,7 @@ impl DnsUdpSocket for Socket {
             match self.socket.try_io(Interest::READABLE, receive) {
                 Ok(arrival) => {
                     let Some(from) = arrival.from else { continue };
-                    note(|notes| notes.answer(&buffer[..arrival.bytes], arrival.at));
+                    update_timing(|timing| timing.record_response(&buffer[..arrival.bytes], arrival.arrived_at));
                     return Poll::Ready(Ok((arrival.bytes, from)));
                 }
                 Err(error) if error.kind() == io::ErrorKind::WouldBlock => {}
@@ -181,7 +181,7 @@ impl DnsUdpSocket for Socket {
     ) -> Poll<io::Result<usize>> {
         let now = clock::monotonic();
         let sent = ready!(self.socket.poll_send_to(cx, message, to));
-        note(|notes| notes.question(message, now));
+        update_timing(|timing| timing.record_query(message, now));
         Poll::Ready(sent)
     }
 }
@@ -200,33 +200,33 @@ mod tests {
     }
 
     #[test]
-    fn a_lookup_takes_from_its_first_question_to_its_last_answer() {
+    fn duration_spans_first_query_to_last_response() {
         let start = clock::monotonic();
-        let mut notes = Notes::default();
-        assert_eq!(notes.took(), None, "nothing was asked");
-        notes.question(&message(1, 1), start);
-        notes.question(&message(28, 1), start + MS);
-        notes.answer(&message(28, 0x81), start + MS * 20);
-        assert_eq!(notes.took(), None, "one answer is missing");
+        let mut timing = LookupTiming::default();
+        assert_eq!(timing.duration(), None, "nothing was asked");
+        timing.record_query(&message(1, 1), start);
+        timing.record_query(&message(28, 1), start + MS);
+        timing.record_response(&message(28, 0x81), start + MS * 20);
+        assert_eq!(timing.duration(), None, "one answer is missing");
         // Retry the query with another server.
-        notes.question(&message(1, 1), start + MS * 30);
-        notes.answer(&message(1, 0x81), start + MS * 50);
-        assert_eq!(notes.took(), Some(MS * 50));
-        notes.answer(&message(1, 0x83), start + MS * 60);
-        assert_eq!(notes.took(), None, "an answer was cut off");
+        timing.record_query(&message(1, 1), start + MS * 30);
+        timing.record_response(&message(1, 0x81), start + MS * 50);
+        assert_eq!(timing.duration(), Some(MS * 50));
+        timing.record_response(&message(1, 0x83), start + MS * 60);
+        assert_eq!(timing.duration(), None, "an answer was cut off");
     }
 
     #[test]
-    fn what_is_no_message_does_no_harm() {
+    fn malformed_message_has_query_type_zero() {
         for bytes in [&[][..], &[0; 11], &[0; 13], &[0xff; 40]] {
-            assert_eq!(bit(bytes), 1, "{bytes:?}");
+            assert_eq!(query_type_bit(bytes), 1, "{bytes:?}");
         }
     }
 
     #[tokio::test]
-    async fn what_others_send_is_not_noted() {
-        note(|notes| notes.unstamped = true);
-        let (nothing, took) = timed(async {}).await;
-        assert_eq!((nothing, took), ((), None));
+    async fn updates_outside_timed_lookup_are_ignored() {
+        update_timing(|timing| timing.is_incomplete = true);
+        let (output, duration) = timed(async {}).await;
+        assert_eq!((output, duration), ((), None));
     }
 }

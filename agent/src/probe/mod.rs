@@ -52,12 +52,12 @@ pub mod trace;
 pub mod udp;
 pub mod wire;
 
-use crate::clock::Moment;
+use crate::clock::ClockReading;
 use crate::control_time::ControlTime;
 use budget::BodyBudget;
 use client::ClientProbe;
-use deadline::overrun;
-use failure::{Failure, inverted};
+use deadline::detect_overrun;
+use failure::{Failure, invert_result};
 use futures_util::future::BoxFuture;
 use host_rules::HostRules;
 use hyperverge_agent_core::rate::TargetRateLimiter;
@@ -88,7 +88,7 @@ pub struct ProbeSettings {
     /// servers.
     pub name_servers: Option<dns::NameServers>,
     /// Memory limit for the response bodies of all running checks combined.
-    pub bodies: usize,
+    pub body_budget_bytes: usize,
     /// URL of the domain registry list, or `None` to use only the built-in list.
     pub registries: Option<String>,
 }
@@ -102,7 +102,7 @@ impl Default for ProbeSettings {
             version: env!("CARGO_PKG_VERSION").to_owned(),
             resolver: None,
             name_servers: None,
-            bodies: limits::BODIES_BYTES,
+            body_budget_bytes: limits::BODY_BUDGET_BYTES,
             registries: None,
         }
     }
@@ -117,33 +117,33 @@ pub enum ProbeSetupError {
 
 /// State shared by all checks in this process. Cheap to clone.
 #[derive(Debug, Clone)]
-pub struct ProbeContext(Arc<Shared>, Answers);
+pub struct ProbeContext(Arc<Shared>, PreviewMode);
 
 /// Whether checks keep a preview of HTTP responses after evaluating them.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
-enum Answers {
-    Dropped,
-    Previewed,
+enum PreviewMode {
+    Disabled,
+    Enabled,
 }
 
 #[derive(Debug)]
 struct Shared {
     egress: EgressPolicy,
     /// An unrestricted policy, used for the proxy in the agent's own configuration.
-    everywhere: EgressPolicy,
+    unrestricted_egress: EgressPolicy,
     rules: HostRules,
-    rate: Mutex<TargetRateLimiter>,
+    rate_limiter: Mutex<TargetRateLimiter>,
     resolver: Arc<dyn Resolve>,
     name_servers: dns::NameServers,
     tls: tls::TlsClients,
     time: ControlTime,
-    pings: icmp::Sockets,
+    icmp_sockets: icmp::PingSocketPool,
     quic: quic::QuicSettings,
-    bodies: BodyBudget,
+    body_budget: BodyBudget,
     registries: domain::Registries,
-    tokens: auth::Tokens,
+    tokens: auth::TokenCache,
     user_agent: ::http::HeaderValue,
-    plain_headers: Arc<::http::HeaderMap>,
+    default_headers: Arc<::http::HeaderMap>,
 }
 
 impl ProbeContext {
@@ -152,46 +152,46 @@ impl ProbeContext {
         let user_agent = format!("hyperverge-agent/{}", settings.version);
         let user_agent = ::http::HeaderValue::try_from(user_agent)
             .map_err(|_| ProbeSetupError::Version(settings.version))?;
-        let last = own_servers::LastAnswer::default();
+        let last_dns_response = own_servers::NameServerHealth::default();
         let time = ControlTime::default();
         Ok(Self(
             Arc::new(Shared {
                 egress: settings.egress,
-                everywhere: EgressPolicy::allow_all(),
-                rate: Mutex::new(TargetRateLimiter::new(settings.rules.checks_per_minute)),
+                unrestricted_egress: EgressPolicy::allow_all(),
+                rate_limiter: Mutex::new(TargetRateLimiter::new(settings.rules.checks_per_minute)),
                 rules: settings.rules,
                 resolver: settings
                     .resolver
-                    .unwrap_or_else(|| Arc::new(SystemResolver::new(last.clone()))),
+                    .unwrap_or_else(|| Arc::new(SystemResolver::new(last_dns_response.clone()))),
                 name_servers: settings
                     .name_servers
-                    .unwrap_or_else(|| dns::NameServers::of_host(last)),
+                    .unwrap_or_else(|| dns::NameServers::from_system(last_dns_response)),
                 tls: tls::TlsClients::new(&settings.roots, &time),
                 time,
-                pings: icmp::Sockets::default(),
+                icmp_sockets: icmp::PingSocketPool::default(),
                 quic: quic::QuicSettings::new(),
-                bodies: BodyBudget::new(settings.bodies),
+                body_budget: BodyBudget::new(settings.body_budget_bytes),
                 registries: domain::Registries::new(settings.registries),
-                tokens: auth::Tokens::default(),
-                plain_headers: Arc::new(http::request::plain(&user_agent)),
+                tokens: auth::TokenCache::default(),
+                default_headers: Arc::new(http::request::default_headers(&user_agent)),
                 user_agent,
             }),
-            Answers::Dropped,
+            PreviewMode::Disabled,
         ))
     }
 
     /// Returns a clone of this context whose checks include a response preview.
     #[must_use]
-    pub fn previewing(&self) -> Self {
-        Self(self.0.clone(), Answers::Previewed)
+    pub fn with_preview(&self) -> Self {
+        Self(self.0.clone(), PreviewMode::Enabled)
     }
 
     fn is_previewing(&self) -> bool {
-        self.1 == Answers::Previewed
+        self.1 == PreviewMode::Enabled
     }
 
     /// Sets the offset from the boot clock to the time used for certificate validation.
-    pub fn set_time(&self, offset_us: i64) {
+    pub fn set_clock_offset(&self, offset_us: i64) {
         self.0.time.set_offset(offset_us);
     }
 }
@@ -217,7 +217,7 @@ impl CheckId<'_> {
 /// The implementation of one kind of check.
 pub trait Probe: std::fmt::Debug + Sized + Send + Sync + 'static {
     /// Returns `true` if this host is able to run this kind of check.
-    fn is_able() -> bool {
+    fn is_supported() -> bool {
         true
     }
 
@@ -231,125 +231,125 @@ pub trait Probe: std::fmt::Debug + Sized + Send + Sync + 'static {
         &self,
         context: &ProbeContext,
         check: &CheckId<'_>,
-    ) -> impl Future<Output = Ended> + Send;
+    ) -> impl Future<Output = ProbeOutput> + Send;
 }
 
 /// The observation and result of running a probe.
 #[derive(Debug)]
-pub struct Ended {
+pub struct ProbeOutput {
     /// The data collected by the probe. The caller sets its outcome from `result`.
-    pub seen: Observation,
-    pub judged: Result<(), Failure>,
+    pub observation: Observation,
+    pub result: Result<(), Failure>,
     /// Secrets received from the target, which the caller must redact.
-    pub received: Vec<String>,
+    pub received_secrets: Vec<String>,
 }
 
 /// A prepared probe, or the failure that every check will report.
-type Ready = Result<Box<dyn AnyProbe>, Failure>;
+type PrepareResult = Result<Box<dyn AnyProbe>, Failure>;
 
 /// A monitor whose probe has been prepared, so that it can be checked repeatedly.
 #[derive(Debug)]
-pub struct Prepared {
-    probe: Ready,
+pub struct PreparedMonitor {
+    probe: PrepareResult,
     invert: bool,
     timeout: Span,
     secrets: Secrets,
     /// The monitor's spec, retained if each IP address is checked separately.
-    each_address: Option<Box<MonitorSpec>>,
+    per_address_spec: Option<Box<MonitorSpec>>,
     /// The monitor's spec, retained for redacting response previews.
-    previewed: Option<Box<MonitorSpec>>,
+    preview_spec: Option<Box<MonitorSpec>>,
     /// The target host, if per-target rate limiting is enabled.
-    limited_host: Option<Box<str>>,
+    rate_limit_key: Option<Box<str>>,
 }
 
 /// An object-safe version of [`Probe`].
 trait AnyProbe: std::fmt::Debug + Send + Sync {
     /// Calls [`Probe::run`]. The future is boxed so that a ping doesn't take as much memory as an
     /// HTTP check.
-    fn check<'a>(
+    fn run_boxed<'a>(
         &'a self,
         context: &'a ProbeContext,
         check: &'a CheckId<'_>,
-    ) -> BoxFuture<'a, Ended>;
+    ) -> BoxFuture<'a, ProbeOutput>;
 }
 
 impl<P: Probe> AnyProbe for P {
-    fn check<'a>(
+    fn run_boxed<'a>(
         &'a self,
         context: &'a ProbeContext,
         check: &'a CheckId<'_>,
-    ) -> BoxFuture<'a, Ended> {
+    ) -> BoxFuture<'a, ProbeOutput> {
         Box::pin(self.run(context, check))
     }
 }
 
 /// The type-erased constructor and support check for one kind of probe.
-struct Entry {
-    prepare: fn(&ProbeContext, &MonitorSpec) -> Ready,
-    is_able: fn() -> bool,
+struct ProbeFactory {
+    prepare: fn(&ProbeContext, &MonitorSpec) -> PrepareResult,
+    is_supported: fn() -> bool,
 }
 
-impl Entry {
+impl ProbeFactory {
     /// The factory for monitor kinds that agents don't run.
-    const NONE: Self = Self {
+    const UNSUPPORTED: Self = Self {
         prepare: |_, _| Err(Failure::unsupported(Reason::UnsupportedKind, "no agent checks it")),
-        is_able: || false,
+        is_supported: || false,
     };
 
-    fn of<P: Probe>() -> Self {
+    fn new<P: Probe>() -> Self {
         Self {
             prepare: |context, spec| Ok(Box::new(P::prepare(context, spec)?)),
-            is_able: P::is_able,
+            is_supported: P::is_supported,
         }
     }
 }
 
 /// Returns the probe factory for a monitor kind.
-fn entry(kind: Kind) -> Entry {
+fn factory_for(kind: Kind) -> ProbeFactory {
     match kind {
-        Kind::Http => Entry::of::<http::HttpProbe>(),
-        Kind::Tcp => Entry::of::<tcp::TcpProbe>(),
-        Kind::Icmp => Entry::of::<icmp::IcmpProbe>(),
-        Kind::Dns => Entry::of::<dns::DnsProbe>(),
-        Kind::Tls => Entry::of::<certificate::TlsProbe>(),
-        Kind::Ntp => Entry::of::<ntp::NtpProbe>(),
-        Kind::Smtp => Entry::of::<ClientProbe<client::Smtp>>(),
-        Kind::Imap => Entry::of::<ClientProbe<client::Imap>>(),
-        Kind::Ssh => Entry::of::<client::SshProbe>(),
-        Kind::Postgres => Entry::of::<ClientProbe<client::Postgres>>(),
-        Kind::Mysql => Entry::of::<ClientProbe<client::Mysql>>(),
-        Kind::Redis => Entry::of::<ClientProbe<client::Redis>>(),
-        Kind::Websocket => Entry::of::<client::WebsocketProbe>(),
-        Kind::Grpc => Entry::of::<grpc::GrpcProbe>(),
-        Kind::Udp => Entry::of::<udp::UdpProbe>(),
-        Kind::Flow => Entry::of::<flow::FlowProbe>(),
-        Kind::Domain => Entry::of::<domain::DomainProbe>(),
-        Kind::Heartbeat => Entry::NONE,
+        Kind::Http => ProbeFactory::new::<http::HttpProbe>(),
+        Kind::Tcp => ProbeFactory::new::<tcp::TcpProbe>(),
+        Kind::Icmp => ProbeFactory::new::<icmp::IcmpProbe>(),
+        Kind::Dns => ProbeFactory::new::<dns::DnsProbe>(),
+        Kind::Tls => ProbeFactory::new::<certificate::TlsProbe>(),
+        Kind::Ntp => ProbeFactory::new::<ntp::NtpProbe>(),
+        Kind::Smtp => ProbeFactory::new::<ClientProbe<client::Smtp>>(),
+        Kind::Imap => ProbeFactory::new::<ClientProbe<client::Imap>>(),
+        Kind::Ssh => ProbeFactory::new::<client::SshProbe>(),
+        Kind::Postgres => ProbeFactory::new::<ClientProbe<client::Postgres>>(),
+        Kind::Mysql => ProbeFactory::new::<ClientProbe<client::Mysql>>(),
+        Kind::Redis => ProbeFactory::new::<ClientProbe<client::Redis>>(),
+        Kind::Websocket => ProbeFactory::new::<client::WebsocketProbe>(),
+        Kind::Grpc => ProbeFactory::new::<grpc::GrpcProbe>(),
+        Kind::Udp => ProbeFactory::new::<udp::UdpProbe>(),
+        Kind::Flow => ProbeFactory::new::<flow::FlowProbe>(),
+        Kind::Domain => ProbeFactory::new::<domain::DomainProbe>(),
+        Kind::Heartbeat => ProbeFactory::UNSUPPORTED,
     }
 }
 
-impl Prepared {
+impl PreparedMonitor {
     /// Prepares a monitor for checking. `spec` must pass [`MonitorSpec::check`], which
     /// [`MonitorSpec::from_json`] guarantees.
     ///
     /// This never fails. If the monitor can't be checked, every check reports the reason.
     pub fn new(context: &ProbeContext, spec: &MonitorSpec) -> Self {
-        let probe = (entry(spec.kind).prepare)(context, spec);
-        let each_address =
+        let probe = (factory_for(spec.kind).prepare)(context, spec);
+        let per_address_spec =
             (spec.network.each_address && probe.is_ok()).then(|| spec.clone().into());
         let (timeout, secrets) = (spec.timeout(), Secrets::new(spec));
         let is_limited = context.0.rules.checks_per_minute > 0 && probe.is_ok();
-        let limited_host = is_limited.then(|| spec.connection_host().into());
-        let previewed = context.is_previewing().then(|| spec.clone().into());
-        Self { probe, invert: spec.invert, timeout, secrets, each_address, previewed, limited_host }
+        let rate_limit_key = is_limited.then(|| spec.connection_host().into());
+        let preview_spec = context.is_previewing().then(|| spec.clone().into());
+        Self { probe, invert: spec.invert, timeout, secrets, per_address_spec, preview_spec, rate_limit_key }
     }
 
     /// Runs one check, which finishes within [`MonitorSpec::max_check_duration`].
     pub async fn run(&self, context: &ProbeContext, check: &CheckId<'_>) -> Observation {
-        if let Some(Err(failure)) = self.limited_host.as_ref().map(|it| context.judge_rate(it)) {
+        if let Some(Err(failure)) = self.rate_limit_key.as_ref().map(|host| context.check_rate_limit(host)) {
             return Observation::new(failure.outcome, Some(failure.reason), failure.message);
         }
-        match &self.each_address {
+        match &self.per_address_spec {
             // Box this large future, since most checks don't need it.
             Some(spec) => Box::pin(each_address::run(context, spec, check)).await,
             None => self.run_once(context, check).await,
@@ -357,42 +357,42 @@ impl Prepared {
     }
 
     async fn run_once(&self, context: &ProbeContext, check: &CheckId<'_>) -> Observation {
-        let began = Moment::now();
-        let Ended { mut seen, judged, received } = match &self.probe {
-            Err(failure) => Ended {
-                seen: Observation::new(Outcome::Ok, None, ""),
-                judged: Err(failure.clone()),
-                received: Vec::new(),
+        let start = ClockReading::now();
+        let ProbeOutput { mut observation, result, received_secrets } = match &self.probe {
+            Err(failure) => ProbeOutput {
+                observation: Observation::new(Outcome::Ok, None, ""),
+                result: Err(failure.clone()),
+                received_secrets: Vec::new(),
             },
-            Ok(probe) => probe.check(context, check).await,
+            Ok(probe) => probe.run_boxed(context, check).await,
         };
 
-        let judged = match overrun(&seen.phases, self.timeout) {
-            Some(failure) if went_through(&judged) => Err(failure),
-            _ => judged,
+        let result = match detect_overrun(&observation.phases, self.timeout) {
+            Some(failure) if is_ok_or_degraded(&result) => Err(failure),
+            _ => result,
         };
-        let judged = failure::ignore_if_suspended(judged, began.slept_until(&Moment::now()));
-        match if self.invert { inverted(judged) } else { judged } {
-            Ok(()) => seen.sample = Vec::new(),
-            Err(failure) => failure.end(&mut seen),
+        let result = failure::ignore_if_suspended(result, start.suspended_duration(&ClockReading::now()));
+        match if self.invert { invert_result(result) } else { result } {
+            Ok(()) => observation.sample = Vec::new(),
+            Err(failure) => failure.apply_to(&mut observation),
         }
 
         // Keep headers only on failure. An inverted check can succeed with headers that its probe
         // recorded as a failure.
-        let http = seen.details.as_mut().and_then(|details| details.http.as_mut());
+        let http = observation.details.as_mut().and_then(|details| details.http.as_mut());
         if let Some(http) = http
-            && seen.outcome != Outcome::Fail
+            && observation.outcome != Outcome::Fail
         {
             http.headers.clear();
         }
 
-        self.secrets.redact(&mut seen, &received);
-        seen.preview =
-            seen.preview.take().zip(self.previewed.as_ref()).map(|(mut preview, spec)| {
-                redact_preview(&mut preview, spec, &received);
+        self.secrets.redact(&mut observation, &received_secrets);
+        observation.preview =
+            observation.preview.take().zip(self.preview_spec.as_ref()).map(|(mut preview, spec)| {
+                redact_preview(&mut preview, spec, &received_secrets);
                 preview
             });
-        seen
+        observation
     }
 }
 
@@ -401,21 +401,21 @@ impl Prepared {
 /// These are recomputed for each session, because permissions may be granted while the agent is
 /// running.
 pub fn capabilities() -> Vec<String> {
-    let able = Kind::ALL.into_iter().filter(|kind| (entry(*kind).is_able)());
-    let kinds = able.map(Kind::capability);
-    let mut words: Vec<String> = kinds.chain(FEATURES).map(ToOwned::to_owned).collect();
-    words.sort_unstable();
-    words
+    let supported = Kind::ALL.into_iter().filter(|kind| (factory_for(*kind).is_supported)());
+    let kinds = supported.map(Kind::capability);
+    let mut names: Vec<String> = kinds.chain(FEATURES).map(ToOwned::to_owned).collect();
+    names.sort_unstable();
+    names
 }
 
 /// Prepares a monitor and checks it once. For repeated checks, reuse a [`PreparedMonitor`].
 pub async fn run(context: &ProbeContext, spec: &MonitorSpec, check: &CheckId<'_>) -> Observation {
-    Prepared::new(context, spec).run(context, check).await
+    PreparedMonitor::new(context, spec).run(context, check).await
 }
 
 /// Returns `true` if the check succeeded or was only degraded.
-fn went_through(judged: &Result<(), Failure>) -> bool {
-    judged.as_ref().map_or_else(|failure| failure.outcome == Outcome::Degraded, |()| true)
+fn is_ok_or_degraded(result: &Result<(), Failure>) -> bool {
+    result.as_ref().map_or_else(|failure| failure.outcome == Outcome::Degraded, |()| true)
 }
 
 #[cfg(test)]
@@ -424,16 +424,16 @@ mod tests {
 
     /// The largest allocation served by glibc's per-thread cache (tcache). Larger allocations are
     /// slower.
-    const AT_HAND_BYTES: usize = 1_032;
+    const MAX_TCACHE_BYTES: usize = 1_032;
 
     #[test]
-    fn a_ping_takes_little_room() {
+    fn icmp_future_fits_in_tcache() {
         let context = ProbeContext::new(ProbeSettings::default()).expect("builds");
         let json = br#"{ "name": "a", "kind": "icmp", "target": "9.9.9.9" }"#;
         let spec = MonitorSpec::from_json(json).expect("valid");
         let probe = icmp::IcmpProbe::prepare(&context, &spec);
         let check = CheckId { monitor_name: "a", region: "b", slot: 1, trace: None };
         let bytes = probe.as_ref().map(|probe| size_of_val(&probe.run(&context, &check)));
-        assert!(bytes.expect("allowed") < AT_HAND_BYTES, "a ping's future has grown");
+        assert!(bytes.expect("allowed") < MAX_TCACHE_BYTES, "a ping's future has grown");
     }
 }

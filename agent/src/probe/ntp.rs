@@ -4,15 +4,15 @@
 //! is a random nonce that a valid response must echo, so only an on-path attacker could forge a
 //! response.
 
-use super::datagram::{DatagramSocket, refusal};
+use super::datagram::{DatagramSocket, classify_datagram_error};
 use super::deadline::{Deadline, Phase, timed};
-use super::dial::{add, since};
+use super::dial::{add_duration, elapsed_since};
 use super::endpoint::Target;
 use super::failure::Failure;
-use super::order::in_order;
-use super::race::{Lost, Race};
+use super::order::interleave_families;
+use super::race::{AttemptError, AddressRace};
 use super::route::Route;
-use super::{CheckId, Ended, Probe, ProbeContext, limits};
+use super::{CheckId, ProbeOutput, Probe, ProbeContext, limits};
 use crate::clock;
 use hyperverge_agent_core::judge::{ResponseData, Evaluator};
 use hyperverge_protocol::duration::Span;
@@ -28,12 +28,12 @@ use std::time::Duration;
 /// Size of an NTP message without extensions.
 const MESSAGE_BYTES: usize = 48;
 /// The first byte of a query: version 4, mode 3 (client).
-const QUESTION: u8 = 0x23;
+const QUERY_FLAGS: u8 = 0x23;
 const SERVER_MODE: u8 = 4;
 /// The leap indicator of a clock that is not synchronised.
-const ALARM: u8 = 3;
+const LEAP_UNSYNCHRONISED: u8 = 3;
 /// Seconds between the NTP epoch (1900) and the Unix epoch (1970).
-const UNIX_EPOCH_S: u64 = 2_208_988_800;
+const UNIX_EPOCH_OFFSET_SECS: u64 = 2_208_988_800;
 
 /// A probe that queries an NTP server.
 #[derive(Debug)]
@@ -41,29 +41,29 @@ pub struct NtpProbe {
     target: Target,
     route: Route,
     options: NtpOptions,
-    judge: Evaluator,
+    evaluator: Evaluator,
     timeout: Span,
 }
 
 impl Probe for NtpProbe {
     fn prepare(context: &ProbeContext, spec: &MonitorSpec) -> Result<Self, Failure> {
-        let judge = Evaluator::new(spec)
-            .map_err(|rule| Failure::unsupported(Reason::UnsupportedSpec, rule.to_string()))?;
+        let evaluator = Evaluator::new(spec)
+            .map_err(|error| Failure::unsupported(Reason::UnsupportedSpec, error.to_string()))?;
         Ok(Self {
             target: Target::new(&spec.target, Some(ntp::PORT), &context.0.egress)?,
             route: Route::new(&spec.network),
             options: spec.ntp.clone(),
-            judge,
+            evaluator,
             timeout: spec.timeout(),
         })
     }
 
-    async fn run(&self, context: &ProbeContext, _check: &CheckId<'_>) -> Ended {
-        timed!(self.timeout, |deadline, seen| match self
-            .ask(context, &mut deadline, &mut seen)
+    async fn run(&self, context: &ProbeContext, _check: &CheckId<'_>) -> ProbeOutput {
+        timed!(self.timeout, |deadline, observation| match self
+            .query(context, &mut deadline, &mut observation)
             .await
         {
-            Ok(reading) => self.conclude(context, &reading, &mut seen),
+            Ok(measurement) => self.evaluate(context, &measurement, &mut observation),
             Err(failure) => Err(failure),
         })
     }
@@ -71,62 +71,62 @@ impl Probe for NtpProbe {
 
 impl NtpProbe {
     /// Queries the target's addresses until one responds.
-    async fn ask(
+    async fn query(
         &self,
         context: &ProbeContext,
         deadline: &mut Deadline<'_>,
-        seen: &mut Observation,
-    ) -> Result<Reading, Failure> {
-        let to = (&self.target.destination, self.target.port);
-        let addresses = self.route.addresses_for(context, to, deadline, seen).await?;
-        let order = in_order(&addresses).take(limits::CONNECT_ADDRESSES);
-        let order = order.map(|address| SocketAddr::new(address, self.target.port));
+        observation: &mut Observation,
+    ) -> Result<ClockMeasurement, Failure> {
+        let endpoint = (&self.target.destination, self.target.port);
+        let addresses = self.route.resolve_endpoint(context, endpoint, deadline, observation).await?;
+        let candidates = interleave_families(&addresses).take(limits::MAX_CONNECT_ADDRESSES);
+        let candidates = candidates.map(|address| SocketAddr::new(address, self.target.port));
 
-        let strays = AtomicU32::new(0);
-        let began = clock::monotonic();
-        let mut race = Race::default();
-        let racing = race.run(order, |server| ask_one(server, &strays));
-        let answered = deadline.within(Phase::Processing, racing).await;
-        let lost = match answered {
-            Ok(Ok(answer)) => {
-                add(&mut seen.phases.processing, answer.took);
-                seen.address = Some(answer.by);
-                seen.body_bytes = answer.bytes as u64;
-                answer.reply.check(answer.by)?;
-                return Ok(answer.reply.read(answer.sent, answer.received));
+        let stray_count = AtomicU32::new(0);
+        let start = clock::monotonic();
+        let mut race = AddressRace::default();
+        let attempts = race.run(candidates, |server| query_server(server, &stray_count));
+        let result = deadline.run_phase(Phase::Processing, attempts).await;
+        let error = match result {
+            Ok(Ok(response)) => {
+                add_duration(&mut observation.phases.processing, response.elapsed);
+                observation.address = Some(response.server);
+                observation.body_bytes = response.len as u64;
+                response.reply.validate(response.server)?;
+                return Ok(response.reply.measure(response.sent_at, response.received_at));
             }
-            Ok(Err(lost)) => lost,
-            Err(struck) => race.end(struck),
+            Ok(Err(error)) => error,
+            Err(timeout) => race.handle_timeout(timeout),
         };
 
-        add(&mut seen.phases.processing, since(began));
-        seen.address = lost.address;
-        let strays = strays.into_inner();
-        let silent = lost.failure.reason == Reason::TimeoutProcessing && strays > 0;
-        match lost.address {
-            Some(server) if silent => Err(no_answer_among(strays, server)),
-            _ => Err(lost.failure),
+        add_duration(&mut observation.phases.processing, elapsed_since(start));
+        observation.address = error.address;
+        let stray_count = stray_count.into_inner();
+        let received_only_strays = error.failure.reason == Reason::TimeoutProcessing && stray_count > 0;
+        match error.address {
+            Some(server) if received_only_strays => Err(stray_datagrams_failure(stray_count, server)),
+            _ => Err(error.failure),
         }
     }
 
     /// Records the measurement and compares it with the monitor's thresholds.
-    fn conclude(
+    fn evaluate(
         &self,
         context: &ProbeContext,
-        reading: &Reading,
-        seen: &mut Observation,
+        measurement: &ClockMeasurement,
+        observation: &mut Observation,
     ) -> Result<(), Failure> {
-        let facts = &mut seen.details_mut().facts;
-        facts.add(&ntp::OFFSET, Number(reading.offset_us));
-        facts.add(&ntp::ROUND_TRIP, Number(reading.round_trip_us));
-        facts.add(&ntp::STRATUM, Number(reading.stratum.into()));
-        facts.add(&ntp::REFERENCE, Text(reading.reference.clone()));
+        let facts = &mut observation.details_mut().facts;
+        facts.add(&ntp::OFFSET, Number(measurement.offset_us));
+        facts.add(&ntp::ROUND_TRIP, Number(measurement.round_trip_us));
+        facts.add(&ntp::STRATUM, Number(measurement.stratum.into()));
+        facts.add(&ntp::REFERENCE, Text(measurement.reference.clone()));
 
-        let exceeded = |limits: &NtpLimits| limits.violation(reading.offset_us, reading.stratum);
+        let exceeded = |limits: &NtpLimits| limits.violation(measurement.offset_us, measurement.stratum);
         if let Some((reason, message)) = exceeded(&self.options.expect) {
             return Err(Failure::target(reason, message));
         }
-        self.judge.evaluate(seen, &ResponseData::default(), context.0.time.unix_ms())?;
+        self.evaluator.evaluate(observation, &ResponseData::default(), context.0.time.unix_ms())?;
         match exceeded(&self.options.warn) {
             Some((reason, message)) => Err(Failure::degraded(reason, message)),
             None => Ok(()),
@@ -135,66 +135,66 @@ impl NtpProbe {
 }
 
 /// A server's reply together with its local timings.
-struct Answered {
-    by: SocketAddr,
+struct TimedReply {
+    server: SocketAddr,
     reply: Reply,
-    bytes: usize,
-    took: Duration,
+    len: usize,
+    elapsed: Duration,
     /// Local time at which the query was sent, as an NTP timestamp.
-    sent: u64,
-    received: u64,
+    sent_at: u64,
+    received_at: u64,
 }
 
 /// Queries one server, incrementing `stray_count` for each unrelated datagram.
-async fn ask_one(server: SocketAddr, strays: &AtomicU32) -> Result<Answered, Lost> {
-    let mut socket = DatagramSocket::connected(server).await.map_err(Lost::Next)?;
-    let number: u64 = clock::rng().random();
-    let (began, wall) = clock::both();
-    let refused = |error: std::io::Error| Lost::Next(refusal(server, &error));
-    socket.socket().send(&question(number)).await.map_err(refused)?;
+async fn query_server(server: SocketAddr, stray_count: &AtomicU32) -> Result<TimedReply, AttemptError> {
+    let mut socket = DatagramSocket::connect(server).await.map_err(AttemptError::Retryable)?;
+    let nonce: u64 = clock::rng().random();
+    let (start, wall_time) = clock::monotonic_and_wall();
+    let to_attempt_error = |error: std::io::Error| AttemptError::Retryable(classify_datagram_error(server, &error));
+    socket.socket().send(&encode_query(nonce)).await.map_err(to_attempt_error)?;
 
     // Read only the fixed-size message, ignoring any extensions and signatures.
     let mut buffer = [0; MESSAGE_BYTES];
     loop {
-        let arrival = socket.receive(&mut buffer).await.map_err(refused)?;
+        let arrival = socket.receive(&mut buffer).await.map_err(to_attempt_error)?;
         let reply = (arrival.bytes == MESSAGE_BYTES).then_some(Reply(buffer));
-        if let Some(reply) = reply.filter(|reply| reply.answers(number)) {
-            let took = arrival.at.max(began).saturating_duration_since(began);
-            let (sent, received) = (timestamp(wall), timestamp(wall + took));
-            return Ok(Answered { by: server, reply, bytes: arrival.bytes, took, sent, received });
+        if let Some(reply) = reply.filter(|reply| reply.is_response_to(nonce)) {
+            let elapsed = arrival.arrived_at.max(start).saturating_duration_since(start);
+            let (sent_at, received_at) = (ntp_timestamp(wall_time), ntp_timestamp(wall_time + elapsed));
+            return Ok(TimedReply { server, reply, len: arrival.bytes, elapsed, sent_at, received_at });
         }
 
-        let strays = strays.fetch_add(1, Relaxed) + 1;
-        if strays > limits::STRAYS {
-            return Err(Lost::Final(no_answer_among(strays, server)));
+        let count = stray_count.fetch_add(1, Relaxed) + 1;
+        if count > limits::MAX_STRAY_DATAGRAMS {
+            return Err(AttemptError::Fatal(stray_datagrams_failure(count, server)));
         }
     }
 }
 
-fn no_answer_among(strays: u32, server: SocketAddr) -> Failure {
+fn stray_datagrams_failure(stray_count: u32, server: SocketAddr) -> Failure {
     let message =
-        format!("{server} sent {strays} datagram(s), none of which is an answer to the question");
+        format!("{server} sent {stray_count} datagram(s), none of which is an answer to the question");
     Failure::target(Reason::Of(&ntp::MALFORMED), message)
 }
 
 /// Encodes a query with `nonce` as its transmit timestamp. Servers don't need the other fields.
-fn question(number: u64) -> [u8; MESSAGE_BYTES] {
+fn encode_query(nonce: u64) -> [u8; MESSAGE_BYTES] {
     let mut message = [0; MESSAGE_BYTES];
-    message[0] = QUESTION;
-    message[40..].copy_from_slice(&number.to_be_bytes());
+    message[0] = QUERY_FLAGS;
+    message[40..].copy_from_slice(&nonce.to_be_bytes());
     message
 }
 
 /// Converts a Unix time to an NTP timestamp, which has 32 bits each for seconds and the fraction.
 /// NTP timestamps wrap every 136 years, next in 2036.
-fn timestamp(since_epoch: Duration) -> u64 {
+fn ntp_timestamp(since_epoch: Duration) -> u64 {
     let fraction = (u64::from(since_epoch.subsec_nanos()) << 32) / 1_000_000_000;
-    (since_epoch.as_secs().wrapping_add(UNIX_EPOCH_S) << 32) | fraction
+    (since_epoch.as_secs().wrapping_add(UNIX_EPOCH_OFFSET_SECS) << 32) | fraction
 }
 
 /// A measurement of a server's clock.
 #[derive(Debug, PartialEq, Eq)]
-struct Reading {
+struct ClockMeasurement {
     offset_us: i64,
     round_trip_us: i64,
     stratum: u8,
@@ -206,12 +206,12 @@ struct Reading {
 struct Reply([u8; MESSAGE_BYTES]);
 
 impl Reply {
-    fn time(&self, from: usize) -> u64 {
-        self.0[from..from + 8].iter().fold(0, |time, byte| (time << 8) | u64::from(*byte))
+    fn timestamp_at(&self, offset: usize) -> u64 {
+        self.0[offset..offset + 8].iter().fold(0, |time, byte| (time << 8) | u64::from(*byte))
     }
 
-    fn answers(&self, number: u64) -> bool {
-        self.0[0] & 7 == SERVER_MODE && self.time(24) == number
+    fn is_response_to(&self, nonce: u64) -> bool {
+        self.0[0] & 7 == SERVER_MODE && self.timestamp_at(24) == nonce
     }
 
     fn stratum(&self) -> u8 {
@@ -220,48 +220,48 @@ impl Reply {
 
     /// Returns the four-character ID of the reference clock or, at stratum 0, the kiss-o'-death
     /// code.
-    fn code(&self) -> Option<String> {
+    fn reference_code(&self) -> Option<String> {
         let letters = self.0[12..16].iter().take_while(|byte| **byte != 0);
         let code: String = letters.map(|byte| char::from(*byte)).collect();
         (!code.is_empty() && code.chars().all(|c| c.is_ascii_graphic())).then_some(code)
     }
 
     /// Returns an error unless the reply contains a valid, synchronised time.
-    fn check(&self, server: SocketAddr) -> Result<(), Failure> {
+    fn validate(&self, server: SocketAddr) -> Result<(), Failure> {
         let failure = |reason, message| Err(Failure::target(Reason::Of(reason), message));
-        match (self.stratum(), self.code()) {
+        match (self.stratum(), self.reference_code()) {
             (0, Some(code)) => {
                 let message = format!("{server} refuses to tell the time (kiss-o'-death {code})");
                 return failure(&ntp::REFUSED, message);
             }
-            (1..=ntp::STRATUM_MAX, _) if self.0[0] >> 6 != ALARM => {}
+            (1..=ntp::STRATUM_MAX, _) if self.0[0] >> 6 != LEAP_UNSYNCHRONISED => {}
             _ => {
                 let message = format!("{server} says that its clock is not synchronised");
                 return failure(&ntp::UNSYNCHRONISED, message);
             }
         }
 
-        if self.time(32) == 0 || self.time(40) == 0 {
+        if self.timestamp_at(32) == 0 || self.timestamp_at(40) == 0 {
             return failure(&ntp::MALFORMED, format!("{server} answered without a time"));
         }
         Ok(())
     }
 
     /// Computes the clock offset and round-trip time, given the local send and receive timestamps.
-    fn read(&self, sent: u64, received: u64) -> Reading {
+    fn measure(&self, sent_at: u64, received_at: u64) -> ClockMeasurement {
         // Wrapping subtraction gives the correct difference across an NTP era rollover.
         let difference = |later: u64, earlier: u64| i128::from(later.wrapping_sub(earlier) as i64);
-        let there = difference(self.time(32), sent);
-        let back = difference(self.time(40), received);
+        let request_offset = difference(self.timestamp_at(32), sent_at);
+        let response_offset = difference(self.timestamp_at(40), received_at);
         let micros = |time: i128| i64::try_from((time * 1_000_000) >> 32).unwrap_or(i64::MAX);
-        let reference = match (self.stratum(), self.code()) {
+        let reference = match (self.stratum(), self.reference_code()) {
             (1, Some(code)) => code,
             _ => Ipv4Addr::new(self.0[12], self.0[13], self.0[14], self.0[15]).to_string(),
         };
 
-        Reading {
-            offset_us: micros((there + back) / 2),
-            round_trip_us: micros((there - back).max(0)),
+        ClockMeasurement {
+            offset_us: micros((request_offset + response_offset) / 2),
+            round_trip_us: micros((request_offset - response_offset).max(0)),
             stratum: self.stratum(),
             reference,
         }
@@ -284,25 +284,25 @@ mod tests {
 
     /// The server's clock is 5 s ahead, it takes 1 s to respond, and the one-way delay is 0.25 s.
     #[test]
-    fn offset_and_round_trip_are_told_apart_also_when_the_era_ends() {
+    fn offset_and_round_trip_are_correct_across_era_rollover() {
         let second = 1_u64 << 32;
-        for began in [0, timestamp(Duration::from_secs(1_700_000_000)), u64::MAX - 2 * second] {
-            let after = |quarters: u64| began.wrapping_add(quarters * (second / 4));
-            let reading = reply(after(21), after(25)).read(began, after(6));
-            let expected = Reading {
+        for start in [0, ntp_timestamp(Duration::from_secs(1_700_000_000)), u64::MAX - 2 * second] {
+            let after = |quarter_seconds: u64| start.wrapping_add(quarter_seconds * (second / 4));
+            let measurement = reply(after(21), after(25)).measure(start, after(6));
+            let expected = ClockMeasurement {
                 offset_us: 5_000_000,
                 round_trip_us: 500_000,
                 stratum: 2,
                 reference: "192.0.2.1".to_owned(),
             };
-            assert_eq!(reading, expected, "{began}");
+            assert_eq!(measurement, expected, "{start}");
         }
     }
 
     #[test]
-    fn unix_time_becomes_ntp_time() {
-        assert_eq!(timestamp(Duration::ZERO), 2_208_988_800 << 32);
+    fn converts_unix_time_to_ntp_timestamp() {
+        assert_eq!(ntp_timestamp(Duration::ZERO), 2_208_988_800 << 32);
         // Half a second after the 2036 era rollover.
-        assert_eq!(timestamp(Duration::from_millis(2_085_978_496_500)), 1 << 31);
+        assert_eq!(ntp_timestamp(Duration::from_millis(2_085_978_496_500)), 1 << 31);
     }
 }

@@ -9,7 +9,7 @@
 
 use super::failure::Failure;
 use super::limits::{
-    OWN_SERVERS_DOUBT, OWN_SERVERS_PATIENCE, OWN_SERVERS_WITNESS, RESOLV_CONF_LOOK,
+    DNS_TEST_QUERY_DELAY, NAME_SERVER_HEALTH_TTL, DNS_TEST_QUERY_TIMEOUT, RESOLV_CONF_POLL_INTERVAL,
 };
 use crate::clock;
 use hyperverge_protocol::outcome::Reason;
@@ -24,22 +24,22 @@ use std::sync::{Arc, Mutex, PoisonError};
 /// Path of the host's resolver configuration. See `resolv.conf(5)`.
 pub const RESOLV_CONF: &str = "/etc/resolv.conf";
 /// Path of the static host table. See `hosts(5)`.
-pub const HOSTS: &str = "/etc/hosts";
+pub const HOSTS_FILE: &str = "/etc/hosts";
 
 /// Tracks when the host's name servers last gave a valid response, whether positive or negative.
 /// Cheap to clone.
 #[derive(Debug, Clone)]
-pub struct LastAnswer(Arc<AtomicI64>);
+pub struct NameServerHealth(Arc<AtomicI64>);
 
-impl Default for LastAnswer {
+impl Default for NameServerHealth {
     fn default() -> Self {
         Self(Arc::new(AtomicI64::new(i64::MIN)))
     }
 }
 
-impl LastAnswer {
+impl NameServerHealth {
     /// Records that the name servers have just given a valid response.
-    pub fn note(&self) {
+    pub fn record_response(&self) {
         self.0.fetch_max(clock::boot_ms(), Relaxed);
     }
 
@@ -47,21 +47,21 @@ impl LastAnswer {
     /// responded recently.
     ///
     /// `test_query` must query the same servers and return `true` if they are working.
-    pub async fn accompany<T>(
+    pub async fn run_with_health_check<T>(
         &self,
         lookup: impl Future<Output = T>,
-        witness: impl Future<Output = bool>,
+        test_query: impl Future<Output = bool>,
     ) -> T {
         let mut lookup = pin!(lookup);
-        if let Ok(done) = tokio::time::timeout(OWN_SERVERS_DOUBT, lookup.as_mut()).await {
-            return done;
+        if let Ok(result) = tokio::time::timeout(DNS_TEST_QUERY_DELAY, lookup.as_mut()).await {
+            return result;
         }
 
-        if self.is_long_ago(clock::boot_ms()) {
+        if self.is_stale(clock::boot_ms()) {
             tokio::select! {
                 biased;
-                done = lookup.as_mut() => return done,
-                answered = witness => if answered { self.note() },
+                result = lookup.as_mut() => return result,
+                is_healthy = test_query => if is_healthy { self.record_response() },
             }
         }
         lookup.await
@@ -69,15 +69,15 @@ impl LastAnswer {
 
     /// Returns `true` if the servers are generally working, despite having refused or failed a
     /// query. Runs `test_query` with a timeout unless they have responded recently.
-    pub async fn serve_others(&self, witness: impl Future<Output = bool>) -> bool {
-        if !self.is_long_ago(clock::boot_ms()) {
+    pub async fn check_health(&self, test_query: impl Future<Output = bool>) -> bool {
+        if !self.is_stale(clock::boot_ms()) {
             return true;
         }
-        let serve = tokio::time::timeout(OWN_SERVERS_WITNESS, witness).await.unwrap_or(false);
-        if serve {
-            self.note();
+        let is_healthy = tokio::time::timeout(DNS_TEST_QUERY_TIMEOUT, test_query).await.unwrap_or(false);
+        if is_healthy {
+            self.record_response();
         }
-        serve
+        is_healthy
     }
 
     /// Returns `true` if the servers haven't responded since shortly before `started_ms` (boot
@@ -85,82 +85,82 @@ impl LastAnswer {
     ///
     /// If they have responded, an unanswered lookup is attributed to the name's own servers
     /// instead.
-    pub fn is_long_ago(&self, began_ms: i64) -> bool {
-        let patience = i64::try_from(OWN_SERVERS_PATIENCE.as_millis()).unwrap_or(i64::MAX);
-        self.0.load(Relaxed) < began_ms.saturating_sub(patience)
+    pub fn is_stale(&self, started_ms: i64) -> bool {
+        let ttl_ms = i64::try_from(NAME_SERVER_HEALTH_TTL.as_millis()).unwrap_or(i64::MAX);
+        self.0.load(Relaxed) < started_ms.saturating_sub(ttl_ms)
     }
 }
 
 /// Returns the failure to report when the host's name servers don't respond at all.
-pub fn silent() -> Failure {
+pub fn unresponsive_failure() -> Failure {
     Failure::unsupported(Reason::AgentFault, "the agent's own name servers do not answer")
 }
 
 /// Returns the failure to report when the host's name servers refuse or fail every query.
-pub fn useless() -> Failure {
+pub fn unhealthy_failure() -> Failure {
     let message = "the agent's own name servers refuse every question or fail at it";
     Failure::unsupported(Reason::AgentFault, message)
 }
 
 /// A value loaded from a file, and reloaded when any of the watched files changes.
 #[derive(Debug)]
-pub struct Watched<T> {
+pub struct WatchedFile<T> {
     /// The files to watch, starting with the file to load. If empty, the value never changes.
     files: Vec<PathBuf>,
-    read: fn(&Path) -> T,
+    load: fn(&Path) -> T,
     state: Mutex<State<T>>,
 }
 
 #[derive(Debug)]
 struct State<T> {
-    looked_ms: i64,
-    marks: Vec<Option<Mark>>,
+    last_checked_ms: i64,
+    fingerprints: Vec<Option<FileFingerprint>>,
     value: Arc<T>,
 }
 
 /// A file's device, inode, size and modification time. The time alone is insufficient, because a
 /// replacement file may have the same modification time.
-type Mark = (u64, u64, u64, i64, i64);
+type FileFingerprint = (u64, u64, u64, i64, i64);
 
-fn mark(file: &Path) -> Option<Mark> {
-    let of = fs::metadata(file).ok()?;
-    Some((of.dev(), of.ino(), of.size(), of.mtime(), of.mtime_nsec()))
+fn fingerprint(file: &Path) -> Option<FileFingerprint> {
+    let metadata = fs::metadata(file).ok()?;
+    Some((metadata.dev(), metadata.ino(), metadata.size(), metadata.mtime(), metadata.mtime_nsec()))
 }
 
-impl<T> Watched<T> {
+impl<T> WatchedFile<T> {
     /// Loads the first of `files`, and reloads it whenever any of them changes.
-    pub fn new(files: &[&Path], read: fn(&Path) -> T) -> Self {
+    pub fn new(files: &[&Path], load: fn(&Path) -> T) -> Self {
         let files: Vec<PathBuf> = files.iter().map(|file| (*file).to_owned()).collect();
         // Take the fingerprints before loading, so that a concurrent change triggers a reload.
-        let marks = files.iter().map(|file| mark(file)).collect();
-        let value = Arc::new(read(files.first().map_or(Path::new(""), PathBuf::as_path)));
-        let state = State { looked_ms: clock::boot_ms(), marks, value };
-        Self { files, read, state: Mutex::new(state) }
+        let fingerprints = files.iter().map(|file| fingerprint(file)).collect();
+        let value = Arc::new(load(files.first().map_or(Path::new(""), PathBuf::as_path)));
+        let state = State { last_checked_ms: clock::boot_ms(), fingerprints, value };
+        Self { files, load, state: Mutex::new(state) }
     }
 
     /// Wraps a value that is never reloaded.
-    pub fn fixed(value: T, read: fn(&Path) -> T) -> Self {
-        let state = State { looked_ms: 0, marks: Vec::new(), value: Arc::new(value) };
-        Self { files: Vec::new(), read, state: Mutex::new(state) }
+    pub fn fixed(value: T, load: fn(&Path) -> T) -> Self {
+        let state = State { last_checked_ms: 0, fingerprints: Vec::new(), value: Arc::new(value) };
+        Self { files: Vec::new(), load, state: Mutex::new(state) }
     }
 
     /// Returns the current value. File changes are picked up after a short delay.
     pub fn current(&self) -> Arc<T> {
-        self.at(clock::boot_ms())
+        self.current_at(clock::boot_ms())
     }
 
-    fn at(&self, now_ms: i64) -> Arc<T> {
+    fn current_at(&self, now_ms: i64) -> Arc<T> {
         // Ignore poisoning: the value is replaced in one step, so a panic leaves the state valid.
         let mut state = self.state.lock().unwrap_or_else(PoisonError::into_inner);
-        let every = i64::try_from(RESOLV_CONF_LOOK.as_millis()).unwrap_or(i64::MAX);
+        let interval_ms = i64::try_from(RESOLV_CONF_POLL_INTERVAL.as_millis()).unwrap_or(i64::MAX);
         if let Some(file) = self.files.first()
-            && now_ms.saturating_sub(state.looked_ms) >= every
+            && now_ms.saturating_sub(state.last_checked_ms) >= interval_ms
         {
-            state.looked_ms = now_ms;
-            let marks = self.files.iter().map(|file| mark(file)).collect();
-            if marks != state.marks {
-                state.marks = marks;
-                state.value = Arc::new((self.read)(file));
+            state.last_checked_ms = now_ms;
+            let fingerprints = self.files.iter().map(|file| fingerprint(file)).collect();
+            if fingerprints != state.fingerprints {
+                state.fingerprints = fingerprints;
+                state.value = Arc::new((self.load)(file));
             }
         }
         Arc::clone(&state.value)
@@ -172,50 +172,50 @@ mod tests {
     use super::*;
 
     #[test]
-    fn a_changed_file_is_read_at_the_next_look() {
-        let room = tempfile::tempdir().expect("a directory");
-        let file = room.path().join("resolv.conf");
-        let other = room.path().join("hosts");
-        let watched = Watched::new(&[&file, &other], |file| fs::read_to_string(file).ok());
+    fn changed_file_is_reloaded_after_poll_interval() {
+        let dir = tempfile::tempdir().expect("a directory");
+        let file = dir.path().join("resolv.conf");
+        let hosts_file = dir.path().join("hosts");
+        let watched = WatchedFile::new(&[&file, &hosts_file], |file| fs::read_to_string(file).ok());
         let now = clock::boot_ms();
-        let every = i64::try_from(RESOLV_CONF_LOOK.as_millis()).expect("a short time");
-        assert_eq!(*watched.at(now), None);
+        let interval_ms = i64::try_from(RESOLV_CONF_POLL_INTERVAL.as_millis()).expect("a short time");
+        assert_eq!(*watched.current_at(now), None);
 
         fs::write(&file, "nameserver 192.0.2.1").expect("a file");
-        assert_eq!(*watched.at(now), None, "looked at too soon");
-        let first = watched.at(now + every);
+        assert_eq!(*watched.current_at(now), None, "looked at too soon");
+        let first = watched.current_at(now + interval_ms);
         assert_eq!(first.as_deref(), Some("nameserver 192.0.2.1"));
-        assert!(Arc::ptr_eq(&first, &watched.at(now + 2 * every)), "read in vain");
+        assert!(Arc::ptr_eq(&first, &watched.current_at(now + 2 * interval_ms)), "read in vain");
 
-        let next = room.path().join("next");
-        fs::write(&next, "nameserver 192.0.2.2").expect("a file");
-        fs::rename(&next, &file).expect("in its place");
-        let second = watched.at(now + 3 * every);
+        let replacement = dir.path().join("next");
+        fs::write(&replacement, "nameserver 192.0.2.2").expect("a file");
+        fs::rename(&replacement, &file).expect("in its place");
+        let second = watched.current_at(now + 3 * interval_ms);
         assert_eq!(second.as_deref(), Some("nameserver 192.0.2.2"));
 
-        fs::write(&other, "192.0.2.3 shop").expect("a file");
-        assert!(!Arc::ptr_eq(&second, &watched.at(now + 4 * every)), "the other file changed");
+        fs::write(&hosts_file, "192.0.2.3 shop").expect("a file");
+        assert!(!Arc::ptr_eq(&second, &watched.current_at(now + 4 * interval_ms)), "the other file changed");
     }
 
     #[test]
-    fn an_answer_clears_the_servers_for_a_while() {
-        let last = LastAnswer::default();
+    fn response_keeps_servers_healthy_until_ttl_expires() {
+        let health = NameServerHealth::default();
         let now = clock::boot_ms();
-        let patience = i64::try_from(OWN_SERVERS_PATIENCE.as_millis()).expect("a short time");
-        assert!(last.is_long_ago(now), "none was ever heard");
-        last.note();
-        assert!(!last.is_long_ago(now));
-        let noted = last.0.load(Relaxed);
-        assert!(!last.is_long_ago(noted + patience));
-        assert!(last.is_long_ago(noted + patience + 1));
+        let ttl_ms = i64::try_from(NAME_SERVER_HEALTH_TTL.as_millis()).expect("a short time");
+        assert!(health.is_stale(now), "none was ever heard");
+        health.record_response();
+        assert!(!health.is_stale(now));
+        let recorded_at = health.0.load(Relaxed);
+        assert!(!health.is_stale(recorded_at + ttl_ms));
+        assert!(health.is_stale(recorded_at + ttl_ms + 1));
     }
 
     #[tokio::test]
-    async fn a_witness_is_asked_only_in_doubt() {
-        let last = LastAnswer::default();
-        assert!(!last.serve_others(std::future::ready(false)).await);
-        assert!(last.is_long_ago(clock::boot_ms()), "nobody was served");
-        assert!(last.serve_others(std::future::ready(true)).await);
-        assert!(last.serve_others(async { panic!("asked in vain") }).await);
+    async fn health_query_is_skipped_after_recent_response() {
+        let health = NameServerHealth::default();
+        assert!(!health.check_health(std::future::ready(false)).await);
+        assert!(health.is_stale(clock::boot_ms()), "nobody was served");
+        assert!(health.check_health(std::future::ready(true)).await);
+        assert!(health.check_health(async { panic!("asked in vain") }).await);
     }
 }

@@ -11,11 +11,11 @@
 use super::ProbeContext;
 use super::connect::has_route;
 use super::deadline::{Deadline, Phase};
-use super::dial::{add, since};
+use super::dial::{add_duration, elapsed_since};
 use super::failure::Failure;
 use super::limits;
-use super::order::in_order;
-use super::race::{Lost, Race};
+use super::order::interleave_families;
+use super::race::{AttemptError, AddressRace};
 use super::route::Route;
 use super::tls::{self, Handshake, TlsClient};
 use crate::clock;
@@ -42,7 +42,7 @@ pub struct QuicTarget<'a> {
     /// The name used for SNI and certificate verification.
     pub name: &'a ServerName<'static>,
     /// Name used for the target in failure messages.
-    pub shown: &'a str,
+    pub display_name: &'a str,
 }
 
 impl QuicSettings {
@@ -51,15 +51,15 @@ impl QuicSettings {
         let mut transport = TransportConfig::default();
         // A failed conversion would disable the timeout, but the constant always fits in a QUIC
         // varint.
-        let idle = IdleTimeout::try_from(limits::QUIC_IDLE).ok();
+        let idle_timeout = IdleTimeout::try_from(limits::QUIC_IDLE_TIMEOUT).ok();
         transport
             .max_concurrent_bidi_streams(0u8.into())
-            .max_concurrent_uni_streams(limits::QUIC_PEER_STREAMS.into())
+            .max_concurrent_uni_streams(limits::MAX_QUIC_PEER_STREAMS.into())
             .stream_receive_window(limits::QUIC_STREAM_WINDOW.into())
-            .receive_window(limits::QUIC_WINDOW.into())
-            .send_window(limits::QUIC_WINDOW.into())
-            .max_idle_timeout(idle)
-            .keep_alive_interval(Some(limits::QUIC_KEEP_ALIVE))
+            .receive_window(limits::QUIC_CONNECTION_WINDOW.into())
+            .send_window(limits::QUIC_CONNECTION_WINDOW.into())
+            .max_idle_timeout(idle_timeout)
+            .keep_alive_interval(Some(limits::QUIC_KEEP_ALIVE_INTERVAL))
             .datagram_receive_buffer_size(None)
             .mtu_discovery_config(None);
         Self(Arc::new(transport))
@@ -72,8 +72,8 @@ impl Default for QuicSettings {
     }
 }
 
-fn of_this_host(error: &io::Error) -> Failure {
-    Failure::of_this_host(error).unwrap_or_else(|| {
+fn socket_failure(error: &io::Error) -> Failure {
+    Failure::from_local_error(error).unwrap_or_else(|| {
         let message = format!("the agent's host gives no UDP socket: {}", error.kind());
         Failure::unsupported(Reason::AgentFault, message)
     })
@@ -86,102 +86,102 @@ pub async fn connect(
     target: QuicTarget<'_>,
     client: &TlsClient,
     deadline: &mut Deadline<'_>,
-    seen: &mut Observation,
+    observation: &mut Observation,
 ) -> Result<quinn::Connection, Failure> {
-    let to = (target.destination, target.port);
-    let addresses = route.addresses_for(context, to, deadline, seen).await?;
+    let endpoint = (target.destination, target.port);
+    let addresses = route.resolve_endpoint(context, endpoint, deadline, observation).await?;
 
-    let began = clock::monotonic();
-    let order = in_order(&addresses).take(limits::CONNECT_ADDRESSES);
-    let order = order.map(|address| SocketAddr::new(address, target.port));
-    let learnt = Mutex::new(None);
-    let attempt = |address| attempt(context, address, target, client, &learnt);
-    let mut race = Race::default();
-    let shaken = deadline.within(Phase::Tls, race.run(order, attempt)).await;
-    add(&mut seen.phases.tls, since(began));
-    if let Some(facts) = learnt.into_inner().unwrap_or_else(PoisonError::into_inner) {
-        tls::note(seen, facts);
+    let start = clock::monotonic();
+    let candidates = interleave_families(&addresses).take(limits::MAX_CONNECT_ADDRESSES);
+    let candidates = candidates.map(|address| SocketAddr::new(address, target.port));
+    let tls_facts = Mutex::new(None);
+    let attempt = |address| connect_to_address(context, address, target, client, &tls_facts);
+    let mut race = AddressRace::default();
+    let result = deadline.run_phase(Phase::Tls, race.run(candidates, attempt)).await;
+    add_duration(&mut observation.phases.tls, elapsed_since(start));
+    if let Some(facts) = tls_facts.into_inner().unwrap_or_else(PoisonError::into_inner) {
+        tls::record_facts(observation, facts);
     }
 
-    match shaken.unwrap_or_else(|struck| Err(race.end(struck))) {
+    match result.unwrap_or_else(|timeout| Err(race.handle_timeout(timeout))) {
         Ok((address, connection)) => {
-            seen.address = Some(address);
-            super::dial::note_failed(seen, race.failed);
+            observation.address = Some(address);
+            super::dial::record_failed_addresses(observation, race.failed_addresses);
             Ok(connection)
         }
-        Err(lost) => {
-            seen.address = lost.address;
-            Err(lost.failure)
+        Err(error) => {
+            observation.address = error.address;
+            Err(error.failure)
         }
     }
 }
 
 /// Connects to one address, and stores the certificate details in `tls_facts`.
-async fn attempt(
+async fn connect_to_address(
     context: &ProbeContext,
     address: SocketAddr,
     target: QuicTarget<'_>,
     client: &TlsClient,
-    learnt: &Mutex<Option<TlsFacts>>,
-) -> Result<(SocketAddr, quinn::Connection), Lost> {
+    tls_facts: &Mutex<Option<TlsFacts>>,
+) -> Result<(SocketAddr, quinn::Connection), AttemptError> {
     if !has_route(address) {
         let message = format!("the agent's host has no route to {address}");
-        return Err(Lost::Next(Failure::unsupported(Reason::UnsupportedFamily, message)));
+        return Err(AttemptError::Retryable(Failure::unsupported(Reason::UnsupportedFamily, message)));
     }
 
-    let handshake = client.begin(target.name);
-    let unable = |error: &dyn std::fmt::Display| {
+    let handshake = client.new_handshake(target.name);
+    let setup_error = |error: &dyn std::fmt::Display| {
         let message = format!("the agent cannot speak QUIC: {error}");
-        Lost::Final(Failure::unsupported(Reason::AgentFault, message))
+        AttemptError::Fatal(Failure::unsupported(Reason::AgentFault, message))
     };
     let crypto = QuicClientConfig::try_from(Arc::clone(handshake.config()));
-    let mut config = ClientConfig::new(Arc::new(crypto.map_err(|error| unable(&error))?));
+    let mut config = ClientConfig::new(Arc::new(crypto.map_err(|error| setup_error(&error))?));
     config.transport_config(Arc::clone(&context.0.quic.0));
 
     let local: SocketAddr = match address {
         SocketAddr::V4(_) => (Ipv4Addr::UNSPECIFIED, 0).into(),
         SocketAddr::V6(_) => (Ipv6Addr::UNSPECIFIED, 0).into(),
     };
-    let endpoint = Endpoint::client(local).map_err(|error| Lost::Final(of_this_host(&error)))?;
-    let name = handshake.name().to_str();
+    let endpoint = Endpoint::client(local).map_err(|error| AttemptError::Fatal(socket_failure(&error)))?;
+    let name = handshake.server_name().to_str();
     let connecting = endpoint.connect_with(config, address, &name);
-    let shaken = connecting.map_err(|error| unable(&error))?.await;
-    if let Some(facts) = handshake.facts_in_quic() {
-        *learnt.lock().unwrap_or_else(PoisonError::into_inner) = Some(facts);
+    let result = connecting.map_err(|error| setup_error(&error))?.await;
+    if let Some(facts) = handshake.take_quic_facts() {
+        *tls_facts.lock().unwrap_or_else(PoisonError::into_inner) = Some(facts);
     }
 
-    match shaken {
+    match result {
         Ok(connection) => Ok((address, connection)),
-        Err(error) => Err(lost(address, target.shown, &handshake, &error)),
+        Err(error) => Err(classify_error(address, target.display_name, &handshake, &error)),
     }
 }
 
-fn lost(address: SocketAddr, shown: &str, handshake: &Handshake, error: &ConnectionError) -> Lost {
-    let failed = |what: &str| Failure::target(Reason::TlsHandshake, format!("{shown} {what}"));
+fn classify_error(address: SocketAddr, display_name: &str, handshake: &Handshake, error: &ConnectionError) -> AttemptError {
+    let handshake_failure = |description: &str| Failure::target(Reason::TlsHandshake, format!("{display_name} {description}"));
     match error {
         ConnectionError::TimedOut => {
             let message = format!("{address} did not answer");
-            Lost::Next(Failure::target(Reason::TimeoutTls, message))
+            AttemptError::Retryable(Failure::target(Reason::TimeoutTls, message))
         }
         ConnectionError::ConnectionClosed(close)
             if close.error_code == TransportErrorCode::CONNECTION_REFUSED =>
         {
             let message = format!("{address} refused the connection");
-            Lost::Next(Failure::target(Reason::ConnectRefused, message))
+            AttemptError::Retryable(Failure::target(Reason::ConnectRefused, message))
         }
         ConnectionError::VersionMismatch => {
-            Lost::Final(failed("speaks no version of QUIC known here"))
+            AttemptError::Fatal(handshake_failure("speaks no version of QUIC known here"))
         }
         // A stateless reset means that the peer no longer recognises the connection.
         ConnectionError::Reset => {
-            let message = format!("{shown} reset the connection in the TLS handshake");
-            Lost::Final(Failure::target(Reason::TlsReset, message))
+            let message = format!("{display_name} reset the connection in the TLS handshake");
+            AttemptError::Fatal(Failure::target(Reason::TlsReset, message))
         }
-        error => Lost::Final(handshake.failure_in_quic(shown, alert(error))),
+        error => AttemptError::Fatal(handshake.classify_quic_error(display_name, tls_alert(error))),
     }
 }
 
-fn alert(error: &ConnectionError) -> Option<u8> {
+fn tls_alert(error: &ConnectionError) -> Option<u8> {
     let code = match error {
         ConnectionError::TransportError(error) => u64::from(error.code),
         ConnectionError::ConnectionClosed(close) => u64::from(close.error_code),

@@ -4,9 +4,9 @@
 //! attempts keep running. An unresponsive address therefore delays a check no more than it would
 //! delay a browser.
 
-use super::connect::{ConnectFailure, weigh};
+use super::connect::{ConnectFailure, most_significant_failure};
 use super::failure::Failure;
-use super::limits::HEAD_START;
+use super::limits::CONNECTION_ATTEMPT_DELAY;
 use futures_util::StreamExt;
 use futures_util::stream::FuturesUnordered;
 use hyperverge_protocol::outcome::{FailedAddress, Outcome};
@@ -15,24 +15,24 @@ use std::net::SocketAddr;
 
 /// The error from an attempt to reach one address.
 #[derive(Debug)]
-pub(super) enum Lost {
+pub(super) enum AttemptError {
     /// Try the next address.
-    Next(Failure),
+    Retryable(Failure),
     /// The target responded, so no other address should be tried.
-    Final(Failure),
+    Fatal(Failure),
 }
 
 /// The state of a set of connection attempts, which is preserved if the attempts are cancelled.
 #[derive(Debug, Default)]
-pub(super) struct Race {
+pub(super) struct AddressRace {
     /// The address of the most recent attempt.
-    newest: Option<SocketAddr>,
-    worst: Option<ConnectFailure>,
+    last_address: Option<SocketAddr>,
+    primary_failure: Option<ConnectFailure>,
     /// Addresses that refused the connection or were unreachable.
-    pub(super) failed: Vec<FailedAddress>,
+    pub(super) failed_addresses: Vec<FailedAddress>,
 }
 
-impl Race {
+impl AddressRace {
     /// Runs `attempt` for each address in order, and returns the first success.
     pub(super) async fn run<T, F>(
         &mut self,
@@ -40,53 +40,53 @@ impl Race {
         attempt: impl Fn(SocketAddr) -> F,
     ) -> Result<T, ConnectFailure>
     where
-        F: Future<Output = Result<T, Lost>>,
+        F: Future<Output = Result<T, AttemptError>>,
     {
-        let mut left = addresses.into_iter().peekable();
+        let mut remaining = addresses.into_iter().peekable();
         let mut running = FuturesUnordered::new();
         loop {
-            if let Some(address) = left.next() {
-                self.newest = Some(address);
+            if let Some(address) = remaining.next() {
+                self.last_address = Some(address);
                 let attempt = attempt(address);
                 running.push(async move { (address, attempt.await) });
             }
 
-            let ended = match left.peek() {
+            let completed = match remaining.peek() {
                 None => running.next().await,
-                Some(_) => match tokio::time::timeout(HEAD_START, running.next()).await {
-                    Ok(ended) => ended,
+                Some(_) => match tokio::time::timeout(CONNECTION_ATTEMPT_DELAY, running.next()).await {
+                    Ok(completed) => completed,
                     Err(_) => continue,
                 },
             };
-            match ended {
-                Some((_, Ok(reached))) => return Ok(reached),
-                Some((address, Err(Lost::Final(failure)))) => {
+            match completed {
+                Some((_, Ok(output))) => return Ok(output),
+                Some((address, Err(AttemptError::Fatal(failure)))) => {
                     return Err(ConnectFailure { failure, address: Some(address) });
                 }
-                Some((address, Err(Lost::Next(failure)))) => self.note(failure, Some(address)),
-                None => return Err(self.lost()),
+                Some((address, Err(AttemptError::Retryable(failure)))) => self.record_failure(failure, Some(address)),
+                None => return Err(self.take_failure()),
             }
         }
     }
 
     /// Ends the race after a timeout. Returns `timeout`, unless an earlier failure is more
     /// informative.
-    pub(super) fn end(&mut self, struck: Failure) -> ConnectFailure {
-        self.note(struck, self.newest);
-        self.lost()
+    pub(super) fn handle_timeout(&mut self, timeout: Failure) -> ConnectFailure {
+        self.record_failure(timeout, self.last_address);
+        self.take_failure()
     }
 
-    fn note(&mut self, failure: Failure, address: Option<SocketAddr>) {
+    fn record_failure(&mut self, failure: Failure, address: Option<SocketAddr>) {
         if let Some(address) = address
             && failure.outcome == Outcome::Fail
         {
-            self.failed.push(FailedAddress::new(address.ip(), Some(failure.reason)));
+            self.failed_addresses.push(FailedAddress::new(address.ip(), Some(failure.reason)));
         }
-        self.worst = Some(weigh(self.worst.take(), ConnectFailure { failure, address }));
+        self.primary_failure = Some(most_significant_failure(self.primary_failure.take(), ConnectFailure { failure, address }));
     }
 
-    fn lost(&mut self) -> ConnectFailure {
-        self.worst.take().unwrap_or_else(ConnectFailure::no_address)
+    fn take_failure(&mut self) -> ConnectFailure {
+        self.primary_failure.take().unwrap_or_else(ConnectFailure::no_address)
     }
 }
 
@@ -100,12 +100,12 @@ mod tests {
 
     /// Simulates an attempt. Port 1 hangs, port 2 is refused, port 3 fails fatally, and any other
     /// port succeeds after 30 ms.
-    async fn attempt(address: SocketAddr) -> Result<SocketAddr, Lost> {
+    async fn attempt(address: SocketAddr) -> Result<SocketAddr, AttemptError> {
         let failure = Failure::target(Reason::ConnectRefused, "no");
         match address.port() {
             1 => std::future::pending().await,
-            2 => Err(Lost::Next(failure)),
-            3 => Err(Lost::Final(failure)),
+            2 => Err(AttemptError::Retryable(failure)),
+            3 => Err(AttemptError::Fatal(failure)),
             _ => {
                 tokio::time::sleep(30 * MS).await;
                 Ok(address)
@@ -115,21 +115,21 @@ mod tests {
 
     async fn run(ports: &[u16]) -> (Result<u16, Option<u16>>, Duration) {
         let addresses = ports.iter().map(|port| SocketAddr::from(([127, 0, 0, 1], *port)));
-        let began = tokio::time::sleep(Duration::ZERO).deadline();
-        let mut race = Race::default();
-        let racing = tokio::time::timeout(5_000 * MS, race.run(addresses, attempt)).await;
-        let silence = || Failure::target(Reason::TimeoutConnect, "silent");
-        let ended = racing.unwrap_or_else(|_| Err(race.end(silence())));
-        let port = |lost: ConnectFailure| lost.address.map(|address| address.port());
-        (ended.map(|address| address.port()).map_err(port), began.elapsed())
+        let start = tokio::time::sleep(Duration::ZERO).deadline();
+        let mut race = AddressRace::default();
+        let timed_result = tokio::time::timeout(5_000 * MS, race.run(addresses, attempt)).await;
+        let timeout_failure = || Failure::target(Reason::TimeoutConnect, "silent");
+        let result = timed_result.unwrap_or_else(|_| Err(race.handle_timeout(timeout_failure())));
+        let failed_port = |failure: ConnectFailure| failure.address.map(|address| address.port());
+        (result.map(|address| address.port()).map_err(failed_port), start.elapsed())
     }
 
     #[tokio::test(start_paused = true)]
-    async fn a_dead_address_costs_a_head_start() {
-        for (ports, ended, took) in [
+    async fn unresponsive_address_adds_one_attempt_delay() {
+        for (ports, expected, elapsed) in [
             (&[9][..], Ok(9), 30 * MS),
-            (&[1, 9], Ok(9), HEAD_START + 30 * MS),
-            (&[1, 1, 9], Ok(9), 2 * HEAD_START + 30 * MS),
+            (&[1, 9], Ok(9), CONNECTION_ATTEMPT_DELAY + 30 * MS),
+            (&[1, 1, 9], Ok(9), 2 * CONNECTION_ATTEMPT_DELAY + 30 * MS),
             (&[2, 9], Ok(9), 30 * MS),
             (&[3, 9], Err(Some(3)), Duration::ZERO),
             (&[9, 1], Ok(9), 30 * MS),
@@ -137,7 +137,7 @@ mod tests {
             (&[1, 1], Err(Some(1)), 5_000 * MS),
             (&[], Err(None), Duration::ZERO),
         ] {
-            assert_eq!(run(ports).await, (ended, took), "{ports:?}");
+            assert_eq!(run(ports).await, (expected, elapsed), "{ports:?}");
         }
     }
 }

@@ -6,9 +6,9 @@
 //! [`super::own_servers`]).
 
 use super::failure::Failure;
-use super::lanes::Lanes;
-use super::lookup::{self, Provider, Resolver};
-use super::own_servers::{self, HOSTS, LastAnswer, RESOLV_CONF, Watched};
+use super::lanes::ResolverPool;
+use super::lookup::{self, TimingProvider, Resolver};
+use super::own_servers::{self, HOSTS_FILE, NameServerHealth, RESOLV_CONF, WatchedFile};
 use crate::clock;
 use futures_util::future::{BoxFuture, join};
 use hickory_resolver::Hosts;
@@ -38,16 +38,16 @@ pub trait Resolve: std::fmt::Debug + Send + Sync {
     /// Returns `true` if the name servers haven't responded to any recent query. In that case, a
     /// timeout of the lookup that started at `started_ms` (boot clock) isn't attributed to the
     /// target.
-    fn is_silent(&self, began_ms: i64) -> bool {
-        let _ = began_ms;
+    fn is_unresponsive(&self, started_ms: i64) -> bool {
+        let _ = started_ms;
         false
     }
 }
 
 /// A hickory-based resolver that uses the host's DNS configuration.
 pub struct SystemResolver {
-    resolvers: Watched<Result<Resolvers, String>>,
-    last: LastAnswer,
+    resolvers: WatchedFile<Result<Resolvers, String>>,
+    health: NameServerHealth,
 }
 
 /// A DNS configuration and the pool of resolvers built from it.
@@ -55,20 +55,20 @@ struct Resolvers {
     config: ResolverConfig,
     options: ResolverOpts,
     hosts: Arc<Hosts>,
-    lanes: Lanes<Families>,
+    pool: ResolverPool<FamilyResolvers>,
 }
 
 /// One resolver per address family setting, because hickory fixes the family when a resolver is
 /// built.
-struct Families {
-    any: Resolver,
+struct FamilyResolvers {
+    dual_stack: Resolver,
     ipv4: Resolver,
     ipv6: Resolver,
 }
 
 impl std::fmt::Debug for SystemResolver {
     fn fmt(&self, f: &mut std::fmt::Formatter<'_>) -> std::fmt::Result {
-        f.debug_struct("SystemResolver").field("last", &self.last).finish_non_exhaustive()
+        f.debug_struct("SystemResolver").field("last", &self.health).finish_non_exhaustive()
     }
 }
 
@@ -77,23 +77,23 @@ impl SystemResolver {
     ///
     /// If there is no configuration, only IP addresses can be checked, and all lookups fail with
     /// `agent_fault`.
-    pub fn new(last: LastAnswer) -> Self {
-        let files = [Path::new(RESOLV_CONF), Path::new(HOSTS)];
-        Self { resolvers: Watched::new(&files, Resolvers::read), last }
+    pub fn new(health: NameServerHealth) -> Self {
+        let files = [Path::new(RESOLV_CONF), Path::new(HOSTS_FILE)];
+        Self { resolvers: WatchedFile::new(&files, Resolvers::from_file), health }
     }
 
     /// Creates a resolver that uses the name servers in `config` instead of the host's.
     pub fn with_config(config: ResolverConfig, options: ResolverOpts) -> Self {
-        let built = Resolvers::new(config, options);
-        let resolvers = Watched::fixed(built.map_err(|error| error.to_string()), Resolvers::read);
-        Self { resolvers, last: LastAnswer::default() }
+        let result = Resolvers::new(config, options);
+        let resolvers = WatchedFile::fixed(result.map_err(|error| error.to_string()), Resolvers::from_file);
+        Self { resolvers, health: NameServerHealth::default() }
     }
 }
 
 impl Resolvers {
-    fn read(file: &Path) -> Result<Self, String> {
-        let read = std::fs::read(file).map_err(|error| error.to_string())?;
-        parse_resolv_conf(read)
+    fn from_file(file: &Path) -> Result<Self, String> {
+        let contents = std::fs::read(file).map_err(|error| error.to_string())?;
+        parse_resolv_conf(contents)
             .and_then(|(config, options)| Self::new(config, options))
             .map_err(|error| error.to_string())
     }
@@ -108,19 +108,19 @@ impl Resolvers {
         // Share one copy of the hosts file, rather than having each resolver read it.
         options.use_hosts_file = ResolveHosts::Never;
         let hosts = Arc::new(hosts);
-        let lanes = Lanes::new(Families::new(&config, &options, &hosts)?);
-        Ok(Self { config, options, hosts, lanes })
+        let pool = ResolverPool::new(FamilyResolvers::new(&config, &options, &hosts)?);
+        Ok(Self { config, options, hosts, pool })
     }
 
     /// Runs [`FamilyResolvers::look_up`] on a resolver that isn't already looking up `name`.
     async fn look_up(&self, name: &str, family: Family) -> Vec<Result<LookupIp, NetError>> {
-        let another = || Families::new(&self.config, &self.options, &self.hosts).ok();
-        let (families, lane) = self.lanes.enter(name, another);
-        if lane.is_none() {
-            lookup::doubt();
+        let create_resolvers = || FamilyResolvers::new(&self.config, &self.options, &self.hosts).ok();
+        let (resolvers, guard) = self.pool.acquire(name, create_resolvers);
+        if guard.is_none() {
+            lookup::invalidate_timing();
         }
-        match self.wanted(name) {
-            Ok(wanted) => families.look_up(wanted, family).await,
+        match self.query_name(name) {
+            Ok(query_name) => resolvers.look_up(query_name, family).await,
             Err(error) => vec![Err(error)],
         }
     }
@@ -130,36 +130,36 @@ impl Resolvers {
     /// The search list applies to names with fewer than `ndots` dots, such as Kubernetes service
     /// names. Other names are treated as fully qualified, so that a missing target isn't found in
     /// another domain.
-    fn wanted(&self, name: &str) -> Result<Name, NetError> {
+    fn query_name(&self, name: &str) -> Result<Name, NetError> {
         let labels = name.strip_suffix('.').unwrap_or(name);
         // Build the name from raw labels, because many names contain underscores.
-        let mut wanted = Name::from_labels(labels.split('.').map(str::as_bytes))?;
-        let is_known = [RecordType::A, RecordType::AAAA].into_iter().any(|kind| {
-            self.hosts.lookup_static_host(&Query::query(wanted.clone(), kind)).is_some()
+        let mut query_name = Name::from_labels(labels.split('.').map(str::as_bytes))?;
+        let is_in_hosts_file = [RecordType::A, RecordType::AAAA].into_iter().any(|record_type| {
+            self.hosts.lookup_static_host(&Query::query(query_name.clone(), record_type)).is_some()
         });
         let dots = labels.matches('.').count();
-        wanted.set_fqdn(name.ends_with('.') || is_known || dots >= self.options.ndots.max(1));
-        Ok(wanted)
+        query_name.set_fqdn(name.ends_with('.') || is_in_hosts_file || dots >= self.options.ndots.max(1));
+        Ok(query_name)
     }
 
     /// Returns `true` if the servers answer a query for the root NS records, which needs no
     /// upstream server. Concurrent test queries may be deduplicated.
-    async fn answer_at_all(&self) -> bool {
-        match self.lanes.any().any.lookup(Name::root(), RecordType::NS).await {
+    async fn send_test_query(&self) -> bool {
+        match self.pool.shared_resolver().dual_stack.lookup(Name::root(), RecordType::NS).await {
             Ok(_) => true,
-            Err(error) => code(&error) == Some(ResponseCode::NoError),
+            Err(error) => response_code(&error) == Some(ResponseCode::NoError),
         }
     }
 }
 
-impl Families {
+impl FamilyResolvers {
     fn new(
         config: &ResolverConfig,
         options: &ResolverOpts,
         hosts: &Arc<Hosts>,
     ) -> Result<Self, NetError> {
-        let of = |strategy| {
-            let provider = Provider::default();
+        let build_resolver = |strategy| {
+            let provider = TimingProvider::default();
             let mut builder = Resolver::builder_with_config(config.clone(), provider);
             *builder.options_mut() = options.clone();
             builder.options_mut().ip_strategy = strategy;
@@ -168,9 +168,9 @@ impl Families {
             Ok::<_, NetError>(resolver)
         };
         Ok(Self {
-            any: of(LookupIpStrategy::Ipv6AndIpv4)?,
-            ipv4: of(LookupIpStrategy::Ipv4Only)?,
-            ipv6: of(LookupIpStrategy::Ipv6Only)?,
+            dual_stack: build_resolver(LookupIpStrategy::Ipv6AndIpv4)?,
+            ipv4: build_resolver(LookupIpStrategy::Ipv4Only)?,
+            ipv6: build_resolver(LookupIpStrategy::Ipv6Only)?,
         })
     }
 
@@ -186,7 +186,7 @@ impl Families {
                 let (ipv6, ipv4) = join(ipv6, self.ipv4.lookup_ip(name)).await;
                 vec![ipv6, ipv4]
             }
-            Family::Any => vec![self.any.lookup_ip(name).await],
+            Family::Any => vec![self.dual_stack.lookup_ip(name).await],
             Family::Ipv4 => vec![self.ipv4.lookup_ip(name).await],
             Family::Ipv6 => vec![self.ipv6.lookup_ip(name).await],
         }
@@ -207,59 +207,59 @@ impl Resolve for SystemResolver {
                 Failure::unsupported(Reason::AgentFault, message)
             })?;
 
-            let began_ms = clock::boot_ms();
+            let started_ms = clock::boot_ms();
             let lookup = resolvers.look_up(name, family);
-            let found = self.last.accompany(lookup, resolvers.answer_at_all()).await;
-            let served = found.iter().any(|found| match found {
-                Ok(found) => !is_of_hosts_file(found),
-                Err(error) => code(error).is_some_and(serves),
+            let results = self.health.run_with_health_check(lookup, resolvers.send_test_query()).await;
+            let has_valid_response = results.iter().any(|result| match result {
+                Ok(ips) => !is_from_hosts_file(ips),
+                Err(error) => response_code(error).is_some_and(is_valid_response),
             });
-            if served && !is_answered_here(name) {
-                self.last.note();
+            if has_valid_response && !is_resolved_locally(name) {
+                self.health.record_response();
             }
 
             let mut addresses = Vec::new();
-            let mut failed = None;
-            for found in found {
-                match found {
-                    Ok(found) => addresses.extend(found.iter()),
-                    Err(NetError::Timeout) if self.is_silent(began_ms) => {
-                        failed = Some(tell_more(failed, own_servers::silent()));
+            let mut failure = None;
+            for result in results {
+                match result {
+                    Ok(ips) => addresses.extend(ips.iter()),
+                    Err(NetError::Timeout) if self.is_unresponsive(started_ms) => {
+                        failure = Some(most_informative(failure, own_servers::unresponsive_failure()));
                     }
-                    Err(error) => failed = Some(tell_more(failed, judge(name, family, &error))),
+                    Err(error) => failure = Some(most_informative(failure, classify_error(name, family, &error))),
                 }
             }
 
-            match failed {
+            match failure {
                 _ if !addresses.is_empty() => Ok(addresses),
-                Some(failed) if is_doubtful(failed.reason) => {
-                    let serve = self.last.serve_others(resolvers.answer_at_all()).await;
-                    Err(if serve { failed } else { own_servers::useless() })
+                Some(failure) if may_be_resolver_failure(failure.reason) => {
+                    let is_healthy = self.health.check_health(resolvers.send_test_query()).await;
+                    Err(if is_healthy { failure } else { own_servers::unhealthy_failure() })
                 }
-                Some(failed) => Err(failed),
+                Some(failure) => Err(failure),
                 None => Err(no_address(name, family)),
             }
         })
     }
 
-    fn is_silent(&self, began_ms: i64) -> bool {
-        self.last.is_long_ago(began_ms)
+    fn is_unresponsive(&self, started_ms: i64) -> bool {
+        self.health.is_stale(started_ms)
     }
 }
 
 /// Returns `true` if the failure could be caused by the host's name servers rather than by the
 /// name.
-fn is_doubtful(reason: Reason) -> bool {
+fn may_be_resolver_failure(reason: Reason) -> bool {
     matches!(reason, Reason::DnsServfail | Reason::DnsRefused)
 }
 
 /// Returns `true` if the response code shows that the server is working.
-fn serves(code: ResponseCode) -> bool {
+fn is_valid_response(code: ResponseCode) -> bool {
     matches!(code, ResponseCode::NoError | ResponseCode::NXDomain)
 }
 
 /// Returns the response code if `error` represents a response without records.
-fn code(error: &NetError) -> Option<ResponseCode> {
+fn response_code(error: &NetError) -> Option<ResponseCode> {
     match error {
         NetError::Dns(DnsError::ResponseCode(code)) => Some(*code),
         NetError::Dns(DnsError::NoRecordsFound(none)) => Some(none.response_code),
@@ -269,31 +269,31 @@ fn code(error: &NetError) -> Option<ResponseCode> {
 
 /// Returns `true` if the addresses came from the hosts file, whose records have the maximum TTL. A
 /// server response with that TTL is merely left out of health tracking.
-fn is_of_hosts_file(found: &LookupIp) -> bool {
-    found.as_lookup().answers().iter().all(|record| record.ttl == MAX_TTL)
+fn is_from_hosts_file(ips: &LookupIp) -> bool {
+    ips.as_lookup().answers().iter().all(|record| record.ttl == MAX_TTL)
 }
 
 const MAX_TTL: u32 = 86_400;
 
 /// Returns `true` if hickory resolves `name` without querying a server (RFC 6761, RFC 7686).
-fn is_answered_here(name: &str) -> bool {
+fn is_resolved_locally(name: &str) -> bool {
     let name = name.strip_suffix('.').unwrap_or(name);
-    let last = name.rsplit('.').next().unwrap_or(name);
-    ["localhost", "invalid", "onion"].iter().any(|zone| last.eq_ignore_ascii_case(zone))
+    let tld = name.rsplit('.').next().unwrap_or(name);
+    ["localhost", "invalid", "onion"].iter().any(|zone| tld.eq_ignore_ascii_case(zone))
 }
 
 /// Returns the more informative of two failures. A missing name or address is inconclusive if the
 /// lookup for the other address family failed for a different reason.
-fn tell_more(before: Option<Failure>, now: Failure) -> Failure {
-    let weight = |failure: &Failure| match failure.reason {
+fn most_informative(previous: Option<Failure>, current: Failure) -> Failure {
+    let priority = |failure: &Failure| match failure.reason {
         Reason::DnsNoAddress => 0,
         Reason::DnsNxdomain => 1,
         _ if failure.outcome == Outcome::Fail => 2,
         _ => 3,
     };
-    match before {
-        Some(before) if weight(&before) >= weight(&now) => before,
-        _ => now,
+    match previous {
+        Some(previous) if priority(&previous) >= priority(&current) => previous,
+        _ => current,
     }
 }
 
@@ -307,9 +307,9 @@ fn no_address(name: &str, family: Family) -> Failure {
 }
 
 /// Converts a resolver error for `name` to a check failure.
-fn judge(name: &str, family: Family, error: &NetError) -> Failure {
-    if let Some(code) = code(error) {
-        return judge_code(name, family, code);
+fn classify_error(name: &str, family: Family, error: &NetError) -> Failure {
+    if let Some(code) = response_code(error) {
+        return classify_response_code(name, family, code);
     }
     match error {
         NetError::Timeout => {
@@ -317,16 +317,16 @@ fn judge(name: &str, family: Family, error: &NetError) -> Failure {
         }
         // The resolver only contacts the host's name servers, so an I/O error isn't a target
         // failure.
-        NetError::Io(error) => Failure::of_this_host(error).unwrap_or_else(|| unreachable(error)),
-        NetError::NoConnections => unreachable(error),
+        NetError::Io(error) => Failure::from_local_error(error).unwrap_or_else(|| unreachable_failure(error)),
+        NetError::NoConnections => unreachable_failure(error),
         NetError::Busy => {
             Failure::unsupported(Reason::AgentFault, "the agent's resolver is overloaded")
         }
-        error => other(name, error),
+        error => generic_failure(name, error),
     }
 }
 
-fn judge_code(name: &str, family: Family, code: ResponseCode) -> Failure {
+fn classify_response_code(name: &str, family: Family, code: ResponseCode) -> Failure {
     match code {
         ResponseCode::NoError => no_address(name, family),
         ResponseCode::NXDomain => {
@@ -340,16 +340,16 @@ fn judge_code(name: &str, family: Family, code: ResponseCode) -> Failure {
             Reason::DnsRefused,
             format!("the name server refused to answer for {name}"),
         ),
-        code => other(name, &code),
+        code => generic_failure(name, &code),
     }
 }
 
-fn unreachable(error: &dyn std::fmt::Display) -> Failure {
+fn unreachable_failure(error: &dyn std::fmt::Display) -> Failure {
     let message = format!("the agent's own name servers cannot be reached: {error}");
     Failure::unsupported(Reason::AgentFault, message)
 }
 
-fn other(name: &str, error: &dyn std::fmt::Display) -> Failure {
+fn generic_failure(name: &str, error: &dyn std::fmt::Display) -> Failure {
     Failure::target(Reason::DnsError, format!("{name} could not be resolved: {error}"))
 }
 
@@ -360,49 +360,49 @@ mod tests {
     use hickory_resolver::proto::op::Query;
 
     #[test]
-    fn of_two_lookups_the_one_that_says_more_is_told() {
-        let of = |reason| Failure::target(reason, "x");
-        let ours = Failure::unsupported(Reason::AgentFault, "x");
-        let rising =
-            [of(Reason::DnsNoAddress), of(Reason::DnsNxdomain), of(Reason::DnsServfail), ours];
-        for pair in rising.windows(2) {
-            let [less, more] = pair else { panic!("pairs") };
-            assert_eq!(tell_more(Some(less.clone()), more.clone()), *more);
-            assert_eq!(tell_more(Some(more.clone()), less.clone()), *more);
+    fn most_informative_lookup_failure_is_reported() {
+        let target_failure = |reason| Failure::target(reason, "x");
+        let agent_failure = Failure::unsupported(Reason::AgentFault, "x");
+        let by_priority =
+            [target_failure(Reason::DnsNoAddress), target_failure(Reason::DnsNxdomain), target_failure(Reason::DnsServfail), agent_failure];
+        for pair in by_priority.windows(2) {
+            let [lower, higher] = pair else { panic!("pairs") };
+            assert_eq!(most_informative(Some(lower.clone()), higher.clone()), *higher);
+            assert_eq!(most_informative(Some(higher.clone()), lower.clone()), *higher);
         }
-        let (first, second) = (of(Reason::DnsServfail), of(Reason::DnsTimeout));
-        assert_eq!(tell_more(Some(first.clone()), second), first);
+        let (first, second) = (target_failure(Reason::DnsServfail), target_failure(Reason::DnsTimeout));
+        assert_eq!(most_informative(Some(first.clone()), second), first);
     }
 
     #[test]
-    fn the_hosts_name_server_may_be_a_metadata_service() {
-        let folder = tempfile::tempdir().expect("a folder");
-        let file = folder.path().join("resolv.conf");
+    fn metadata_address_is_allowed_as_system_name_server() {
+        let dir = tempfile::tempdir().expect("a folder");
+        let file = dir.path().join("resolv.conf");
         std::fs::write(&file, "nameserver 169.254.169.254\n").expect("written");
-        let resolvers = Resolvers::read(&file).expect("a configuration");
+        let resolvers = Resolvers::from_file(&file).expect("a configuration");
         let servers = resolvers.config.name_servers().iter().map(|server| server.ip.to_string());
         assert_eq!(servers.collect::<Vec<_>>(), ["169.254.169.254"]);
     }
 
     #[test]
-    fn some_names_are_never_asked_about() {
+    fn special_use_names_are_resolved_locally() {
         for name in ["a.invalid.", "x.onion", "LOCALHOST", "a.localhost."] {
-            assert!(is_answered_here(name), "{name}");
+            assert!(is_resolved_locally(name), "{name}");
         }
         for name in ["invalid.example.", "a.test.", "onions"] {
-            assert!(!is_answered_here(name), "{name}");
+            assert!(!is_resolved_locally(name), "{name}");
         }
     }
 
     #[test]
-    fn each_error_of_the_resolver_has_its_reason() {
-        let empty =
+    fn resolver_errors_map_to_reasons() {
+        let no_records =
             |code| NetError::Dns(DnsError::NoRecordsFound(NoRecords::new(Query::new(), code)));
-        let io = |errno: rustix::io::Errno| NetError::Io(Arc::new(errno.into()));
+        let io_error = |errno: rustix::io::Errno| NetError::Io(Arc::new(errno.into()));
         for (error, outcome, reason) in [
-            (empty(ResponseCode::NXDomain), Outcome::Fail, Reason::DnsNxdomain),
-            (empty(ResponseCode::NoError), Outcome::Fail, Reason::DnsNoAddress),
-            (empty(ResponseCode::ServFail), Outcome::Fail, Reason::DnsServfail),
+            (no_records(ResponseCode::NXDomain), Outcome::Fail, Reason::DnsNxdomain),
+            (no_records(ResponseCode::NoError), Outcome::Fail, Reason::DnsNoAddress),
+            (no_records(ResponseCode::ServFail), Outcome::Fail, Reason::DnsServfail),
             (
                 DnsError::ResponseCode(ResponseCode::Refused).into(),
                 Outcome::Fail,
@@ -412,10 +412,10 @@ mod tests {
             (NetError::Timeout, Outcome::Fail, Reason::DnsTimeout),
             (NetError::NoConnections, Outcome::Unsupported, Reason::AgentFault),
             (NetError::Busy, Outcome::Unsupported, Reason::AgentFault),
-            (io(rustix::io::Errno::MFILE), Outcome::Unsupported, Reason::AgentFault),
-            (io(rustix::io::Errno::CONNREFUSED), Outcome::Unsupported, Reason::AgentFault),
+            (io_error(rustix::io::Errno::MFILE), Outcome::Unsupported, Reason::AgentFault),
+            (io_error(rustix::io::Errno::CONNREFUSED), Outcome::Unsupported, Reason::AgentFault),
         ] {
-            let failure = judge("a.example", Family::Any, &error);
+            let failure = classify_error("a.example", Family::Any, &error);
             assert_eq!((failure.outcome, failure.reason), (outcome, reason), "{error:?}");
         }
     }

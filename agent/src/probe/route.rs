@@ -6,7 +6,7 @@
 
 use super::ProbeContext;
 use super::deadline::{Deadline, Phase};
-use super::dial::{add, since};
+use super::dial::{add_duration, elapsed_since};
 use super::failure::Failure;
 use super::{lookup, own_servers};
 use crate::clock;
@@ -24,24 +24,24 @@ pub struct Route {
     family: Family,
     addresses: Vec<IpAddr>,
     /// Whether this is the route to the `[egress]` proxy, which is exempt from egress restrictions.
-    is_own: bool,
+    is_host_proxy: bool,
 }
 
 impl Route {
     /// Creates the route to a monitor's target.
     pub fn new(options: &NetworkOptions) -> Self {
-        Self { family: options.family, addresses: options.addresses.clone(), is_own: false }
+        Self { family: options.family, addresses: options.addresses.clone(), is_host_proxy: false }
     }
 
     /// Returns the route for another host, such as a proxy or redirect target, which never uses
     /// fixed addresses.
-    pub fn elsewhere(&self) -> Self {
+    pub fn for_other_host(&self) -> Self {
         Self { family: self.family, ..Self::default() }
     }
 
     /// Creates the route to the agent's `[egress]` proxy.
-    pub fn to_own_proxy() -> Self {
-        Self { is_own: true, ..Self::default() }
+    pub fn for_host_proxy() -> Self {
+        Self { is_host_proxy: true, ..Self::default() }
     }
 
     /// Returns the addresses configured in place of a DNS lookup.
@@ -51,114 +51,114 @@ impl Route {
 
     /// Returns the egress policy that applies to this route.
     pub(super) fn policy<'c>(&self, context: &'c ProbeContext) -> &'c EgressPolicy {
-        if self.is_own { &context.0.everywhere } else { &context.0.egress }
+        if self.is_host_proxy { &context.0.unrestricted_egress } else { &context.0.egress }
     }
 
     /// Like [`Self::resolve`], but also checks that connections to `port` are allowed.
-    pub async fn addresses_for<'a>(
+    pub async fn resolve_endpoint<'a>(
         &'a self,
         context: &ProbeContext,
         (destination, port): (&'a Destination, u16),
         deadline: &mut Deadline<'_>,
-        seen: &mut Observation,
+        observation: &mut Observation,
     ) -> Result<Cow<'a, [IpAddr]>, Failure> {
-        if !self.is_own {
-            context.judge_port(port)?;
+        if !self.is_host_proxy {
+            context.check_port_allowed(port)?;
         }
-        self.addresses(context, destination, deadline, seen).await
+        self.resolve(context, destination, deadline, observation).await
     }
 
     /// Returns a non-empty list of the addresses to try, in order of preference.
     ///
     /// Every address must pass the egress policy, and only addresses of the wrong family are
     /// filtered out. Failures are marked as having occurred before the target was reached.
-    pub async fn addresses<'a>(
+    pub async fn resolve<'a>(
         &'a self,
         context: &ProbeContext,
         destination: &'a Destination,
         deadline: &mut Deadline<'_>,
-        seen: &mut Observation,
+        observation: &mut Observation,
     ) -> Result<Cow<'a, [IpAddr]>, Failure> {
-        let found = self.find(context, destination, deadline, seen).await;
-        found.map_err(Failure::before_target)
+        let result = self.resolve_inner(context, destination, deadline, observation).await;
+        result.map_err(Failure::before_target)
     }
 
-    async fn find<'a>(
+    async fn resolve_inner<'a>(
         &'a self,
         context: &ProbeContext,
         destination: &'a Destination,
         deadline: &mut Deadline<'_>,
-        seen: &mut Observation,
+        observation: &mut Observation,
     ) -> Result<Cow<'a, [IpAddr]>, Failure> {
-        let (shown, all) = match destination {
+        let (display_name, resolved) = match destination {
             _ if !self.addresses.is_empty() => ("the target", Cow::from(&self.addresses)),
             Destination::Addresses(addresses) => ("the target", Cow::from(addresses)),
             Destination::Name(name) => {
-                let began = clock::monotonic();
-                let looking =
+                let start = clock::monotonic();
+                let lookup_future =
                     Box::pin(lookup::timed(context.0.resolver.resolve(name, self.family)));
-                let looked_up = deadline.within(Phase::Resolve, looking).await;
-                let took = since(began);
+                let result = deadline.run_phase(Phase::Resolve, lookup_future).await;
+                let elapsed = elapsed_since(start);
 
                 // Record only the name servers' response time, if known. For a failed lookup,
                 // record the full elapsed time.
-                let theirs = match &looked_up {
-                    Ok((Ok(_), theirs)) => theirs.map(|theirs| theirs.min(took)),
+                let server_time = match &result {
+                    Ok((Ok(_), time)) => time.map(|time| time.min(elapsed)),
                     _ => None,
                 };
-                add(&mut seen.phases.resolve, theirs.unwrap_or(took));
+                add_duration(&mut observation.phases.resolve, server_time.unwrap_or(elapsed));
 
-                let looked_up = looked_up.map(|(found, _)| found).map_err(|struck| {
-                    let took_ms = i64::try_from(took.as_millis()).unwrap_or(i64::MAX);
-                    match context.0.resolver.is_silent(clock::boot_ms() - took_ms) {
-                        true => own_servers::silent(),
-                        false => struck,
+                let result = result.map(|(addresses, _)| addresses).map_err(|timeout| {
+                    let elapsed_ms = i64::try_from(elapsed.as_millis()).unwrap_or(i64::MAX);
+                    match context.0.resolver.is_unresponsive(clock::boot_ms() - elapsed_ms) {
+                        true => own_servers::unresponsive_failure(),
+                        false => timeout,
                     }
                 });
-                (name.as_str(), Cow::from(looked_up??))
+                (name.as_str(), Cow::from(result??))
             }
         };
 
-        let looked_up = match destination {
+        let resolved_name = match destination {
             Destination::Name(name) if self.addresses.is_empty() => Some(name.as_str()),
             _ => None,
         };
-        self.policy(context).check_addresses(&all).map_err(|rule| refused(looked_up, &rule))?;
+        self.policy(context).check_addresses(&resolved).map_err(|rule| denied_failure(resolved_name, &rule))?;
 
-        let kept = self.of_family(all);
-        if kept.is_empty() {
+        let filtered = self.filter_by_family(resolved);
+        if filtered.is_empty() {
             let family = match self.family {
                 Family::Any => "usable",
                 Family::Ipv4 => "IPv4",
                 Family::Ipv6 => "IPv6",
             };
-            let message = format!("{shown} has no {family} address");
+            let message = format!("{display_name} has no {family} address");
             return Err(Failure::target(Reason::DnsNoAddress, message));
         }
-        Ok(kept)
+        Ok(filtered)
     }
 
-    fn of_family<'a>(&self, addresses: Cow<'a, [IpAddr]>) -> Cow<'a, [IpAddr]> {
+    fn filter_by_family<'a>(&self, addresses: Cow<'a, [IpAddr]>) -> Cow<'a, [IpAddr]> {
         if addresses.iter().all(|address| self.family.allows(*address)) {
             return addresses;
         }
-        let kept = addresses.iter().copied().filter(|address| self.family.allows(*address));
-        Cow::from(kept.collect::<Vec<_>>())
+        let filtered = addresses.iter().copied().filter(|address| self.family.allows(*address));
+        Cow::from(filtered.collect::<Vec<_>>())
     }
 }
 
 /// Returns the failure for a destination denied by the egress policy. Resolved addresses are
 /// omitted, so that a monitor's author can't learn about the agent's network.
-fn refused(looked_up: Option<&str>, rule: &EgressViolation) -> Failure {
-    match looked_up {
-        Some(name) => refused_name(name, rule),
+fn denied_failure(resolved_name: Option<&str>, rule: &EgressViolation) -> Failure {
+    match resolved_name {
+        Some(name) => denied_name_failure(name, rule),
         None => Failure::policy(Reason::PolicyAddress, rule),
     }
 }
 
 /// Returns the failure for a name that resolves to a denied address. The address appears only in
 /// the log (see [`denied_failure`]).
-pub(super) fn refused_name(name: &str, rule: &EgressViolation) -> Failure {
+pub(super) fn denied_name_failure(name: &str, rule: &EgressViolation) -> Failure {
     tracing::debug!(name, %rule, "a check is refused by the egress policy");
     let message =
         format!("{name} resolves to an address that this agent's host does not allow ([egress])");
@@ -178,51 +178,51 @@ mod tests {
     use std::pin::pin;
     use std::sync::Arc;
 
-    const METADATA: &str = "169.254.169.254";
+    const METADATA_IP: &str = "169.254.169.254";
 
-    fn metadata() -> Vec<IpAddr> {
-        vec![METADATA.parse().expect("an address")]
+    fn metadata_addresses() -> Vec<IpAddr> {
+        vec![METADATA_IP.parse().expect("an address")]
     }
 
     /// Resolves every name to the cloud metadata address.
     #[derive(Debug)]
-    struct Rebinding;
+    struct RebindingResolver;
 
-    impl Resolve for Rebinding {
+    impl Resolve for RebindingResolver {
         fn resolve<'a>(
             &'a self,
             _: &'a str,
             _: Family,
         ) -> BoxFuture<'a, Result<Vec<IpAddr>, Failure>> {
-            Box::pin(std::future::ready(Ok(metadata())))
+            Box::pin(std::future::ready(Ok(metadata_addresses())))
         }
     }
 
     #[tokio::test]
-    async fn no_route_leads_to_a_metadata_service() {
-        let everywhere = ["0.0.0.0/0", "::/0"].map(|network| network.parse().expect("a network"));
+    async fn all_routes_reject_metadata_address() {
+        let all_networks = ["0.0.0.0/0", "::/0"].map(|network| network.parse().expect("a network"));
         let context = ProbeContext::new(ProbeSettings {
-            egress: EgressPolicy { allow: everywhere.to_vec() },
-            resolver: Some(Arc::new(Rebinding)),
+            egress: EgressPolicy { allow: all_networks.to_vec() },
+            resolver: Some(Arc::new(RebindingResolver)),
             ..ProbeSettings::default()
         })
         .expect("a context");
-        let options = NetworkOptions { addresses: metadata(), ..NetworkOptions::default() };
+        let options = NetworkOptions { addresses: metadata_addresses(), ..NetworkOptions::default() };
         let name = Destination::Name("shop.test".to_owned());
         let timeout = Span::from_secs(10);
         let end = clock::monotonic() + timeout.0;
         let timer = pin!(tokio::time::sleep_until(tokio::time::Instant::from_std(end)));
         let mut deadline = Deadline::new(end, timeout, timer);
 
-        for (whose, route) in [
+        for (case, route) in [
             ("the target", Route::default()),
-            ("a proxy, a redirect or dns.server", Route::default().elsewhere()),
+            ("a proxy, a redirect or dns.server", Route::default().for_other_host()),
             ("network.addresses", Route::new(&options)),
         ] {
-            let mut seen = Observation::new(Outcome::Ok, None, "");
-            let refused = route.addresses(&context, &name, &mut deadline, &mut seen).await;
-            let refused = refused.expect_err(whose);
-            assert_eq!(refused.reason, Reason::PolicyAddress, "{whose}: {refused:?}");
+            let mut observation = Observation::new(Outcome::Ok, None, "");
+            let result = route.resolve(&context, &name, &mut deadline, &mut observation).await;
+            let failure = result.expect_err(case);
+            assert_eq!(failure.reason, Reason::PolicyAddress, "{case}: {failure:?}");
         }
     }
 }

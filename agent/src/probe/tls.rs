@@ -26,13 +26,13 @@ mod refusal;
 mod verifier;
 mod witness;
 
-pub use alert::{judge_close, judge_read, quic_alert};
+pub use alert::{classify_quic_close, classify_read_error, quic_alert};
 pub use clients::{TlsClient, TlsClients};
-pub use facts::note;
-pub(super) use groups::all as groups;
-pub use handshake::{Handshake, Secured};
-pub use options::{TlsOptionsError, elsewhere};
-pub use witness::Witness;
+pub use facts::record_facts;
+pub(super) use groups::supported as groups;
+pub use handshake::{Handshake, VerifiedStream};
+pub use options::{TlsOptionsError, cross_origin_options};
+pub use witness::HandshakeRecorder;
 
 /// ALPN protocol lists, each in order of preference.
 pub mod alpn {

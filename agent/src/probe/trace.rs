@@ -5,10 +5,10 @@
 //! so they pass through the same firewall rules as its checks.
 
 use super::ProbeContext;
-use super::connect::judge_error;
-use super::dial::since;
-use super::icmp::socket::Inbox;
-use super::limits::HOP_SPACING;
+use super::connect::classify_connect_error;
+use super::dial::elapsed_since;
+use super::icmp::socket::RecvBuffer;
+use super::limits::HOP_PROBE_INTERVAL;
 use crate::clock;
 use futures_util::StreamExt;
 use futures_util::stream::FuturesUnordered;
@@ -34,32 +34,32 @@ pub async fn run(context: &ProbeContext, target: SocketAddr) -> Result<TraceAnsw
     }
     let target = SocketAddr::new(target.ip().to_canonical(), target.port());
     context.0.egress.check_address(target.ip()).map_err(|rule| rule.to_string())?;
-    context.judge_port(target.port()).map_err(|failure| failure.message)?;
+    context.check_port_allowed(target.port()).map_err(|failure| failure.message)?;
     if context.0.rules.checks_per_minute > 0 {
-        context.judge_rate(&target.ip().to_string()).map_err(|failure| failure.message)?;
+        context.check_rate_limit(&target.ip().to_string()).map_err(|failure| failure.message)?;
     }
 
-    let replies = replies(target).await.map_err(|error| judge_error(target, &error).message)?;
+    let replies = probe_hops(target).await.map_err(|error| classify_connect_error(target, &error).message)?;
     Ok(trace::build_result(&replies, &context.0.egress))
 }
 
 /// Probes the hops in order, pausing briefly after each so that few probes reach the target.
-async fn replies(target: SocketAddr) -> io::Result<Vec<Option<Reply>>> {
-    let began = clock::monotonic();
-    let (mut replies, mut waiting) = (Vec::<Option<Reply>>::new(), FuturesUnordered::new());
-    while !trace::is_complete(&replies) && since(began) < TRACEROUTE_TIMEOUT {
-        let mut wait = TRACEROUTE_TIMEOUT.saturating_sub(since(began));
-        let has_end = replies.iter().flatten().any(|reply| reply.end.is_some());
-        let next = u8::try_from(replies.len()).unwrap_or(u8::MAX);
-        if !has_end && next < MAX_TRACE_HOPS {
-            let sent = clock::monotonic();
-            let socket = attempt(target, next + 1)?;
-            waiting.push(async move { (next, reply(socket, target, sent).await) });
+async fn probe_hops(target: SocketAddr) -> io::Result<Vec<Option<Reply>>> {
+    let start = clock::monotonic();
+    let (mut replies, mut pending) = (Vec::<Option<Reply>>::new(), FuturesUnordered::new());
+    while !trace::is_complete(&replies) && elapsed_since(start) < TRACEROUTE_TIMEOUT {
+        let mut wait = TRACEROUTE_TIMEOUT.saturating_sub(elapsed_since(start));
+        let reached_end = replies.iter().flatten().any(|reply| reply.end.is_some());
+        let next_hop = u8::try_from(replies.len()).unwrap_or(u8::MAX);
+        if !reached_end && next_hop < MAX_TRACE_HOPS {
+            let sent_at = clock::monotonic();
+            let socket = send_probe(target, next_hop + 1)?;
+            pending.push(async move { (next_hop, receive_reply(socket, target, sent_at).await) });
             replies.push(None);
-            wait = HOP_SPACING;
+            wait = HOP_PROBE_INTERVAL;
         }
 
-        match tokio::time::timeout(wait, waiting.next()).await {
+        match tokio::time::timeout(wait, pending.next()).await {
             Ok(Some((hop, reply))) => replies[usize::from(hop)] = reply,
             Ok(None) => break,
             Err(_) => {}
@@ -69,7 +69,7 @@ async fn replies(target: SocketAddr) -> io::Result<Vec<Option<Reply>>> {
 }
 
 #[expect(deprecated, reason = "a Socket keeps its one descriptor, as the unsafe successor asks")]
-fn attempt(target: SocketAddr, time_to_live: u8) -> io::Result<AsyncFd<Socket>> {
+fn send_probe(target: SocketAddr, time_to_live: u8) -> io::Result<AsyncFd<Socket>> {
     let socket = Socket::new(Domain::for_address(target), Type::STREAM.nonblocking(), None)?;
     if target.is_ipv4() {
         socket.set_ttl_v4(time_to_live.into())?;
@@ -89,13 +89,13 @@ fn attempt(target: SocketAddr, time_to_live: u8) -> io::Result<AsyncFd<Socket>> 
     }
 }
 
-async fn reply(socket: AsyncFd<Socket>, target: SocketAddr, sent: Instant) -> Option<Reply> {
+async fn receive_reply(socket: AsyncFd<Socket>, target: SocketAddr, sent_at: Instant) -> Option<Reply> {
     let _ready = socket.ready(Interest::WRITABLE | Interest::ERROR).await.ok()?;
-    let round_trip_us = u64::try_from(since(sent).as_micros()).ok()?;
+    let round_trip_us = u64::try_from(elapsed_since(sent_at).as_micros()).ok()?;
     let socket = socket.get_ref();
-    if let Some((kind, _, from)) = Inbox::new().receive(socket, true).ok().and_then(|it| it.error) {
-        let exceeded = if target.is_ipv4() { TIME_EXCEEDED.0 } else { TIME_EXCEEDED.1 };
-        let end = (kind != exceeded).then_some(TraceEnd::Unreachable);
+    if let Some((kind, _, from)) = RecvBuffer::new().receive(socket, true).ok().and_then(|datagram| datagram.error) {
+        let time_exceeded = if target.is_ipv4() { TIME_EXCEEDED.0 } else { TIME_EXCEEDED.1 };
+        let end = (kind != time_exceeded).then_some(TraceEnd::Unreachable);
         return Some(Reply { from: from?, round_trip_us, end });
     }
 

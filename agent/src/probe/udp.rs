@@ -1,15 +1,15 @@
 //! The UDP probe (`kind: udp`), which sends one datagram and waits for a response without
 //! retransmitting.
 
-use super::datagram::{DatagramSocket, refusal};
+use super::datagram::{DatagramSocket, classify_datagram_error};
 use super::deadline::{Deadline, Phase, timed};
-use super::dial::{add, since};
+use super::dial::{add_duration, elapsed_since};
 use super::endpoint::Target;
 use super::failure::Failure;
-use super::order::in_order;
-use super::race::{Lost, Race};
+use super::order::interleave_families;
+use super::race::{AttemptError, AddressRace};
 use super::route::Route;
-use super::{CheckId, Ended, Probe, ProbeContext, limits};
+use super::{CheckId, ProbeOutput, Probe, ProbeContext, limits};
 use crate::clock;
 use hyperverge_agent_core::judge::{ResponseData, Evaluator};
 use hyperverge_protocol::duration::Span;
@@ -27,42 +27,42 @@ use std::time::Duration;
 pub struct UdpProbe {
     target: Target,
     route: Route,
-    question: Vec<u8>,
+    payload: Vec<u8>,
     /// Bytes that the response must contain. If empty, any response is accepted.
-    wanted: Vec<u8>,
-    judge: Evaluator,
+    expected: Vec<u8>,
+    evaluator: Evaluator,
     timeout: Span,
 }
 
 /// The sender, length and round-trip time of a matching response.
-type Answered = (SocketAddr, usize, Duration);
+type MatchedResponse = (SocketAddr, usize, Duration);
 
 impl Probe for UdpProbe {
     fn prepare(context: &ProbeContext, spec: &MonitorSpec) -> Result<Self, Failure> {
-        let judge = Evaluator::new(spec)
-            .map_err(|rule| Failure::unsupported(Reason::UnsupportedSpec, rule.to_string()))?;
-        let bytes = |text: &Option<String>, digits: &Option<String>| {
-            let digits = digits.as_ref().and_then(|digits| hex::decode(digits).ok());
+        let evaluator = Evaluator::new(spec)
+            .map_err(|error| Failure::unsupported(Reason::UnsupportedSpec, error.to_string()))?;
+        let to_bytes = |text: &Option<String>, hex_text: &Option<String>| {
+            let digits = hex_text.as_ref().and_then(|digits| hex::decode(digits).ok());
             digits.or(text.as_ref().map(|text| text.as_bytes().to_vec())).unwrap_or_default()
         };
         Ok(Self {
             target: Target::new(&spec.target, None, &context.0.egress)?,
             route: Route::new(&spec.network),
-            question: bytes(&spec.udp.send, &spec.udp.send_hex),
-            wanted: bytes(&spec.udp.expect, &spec.udp.expect_hex),
-            judge,
+            payload: to_bytes(&spec.udp.send, &spec.udp.send_hex),
+            expected: to_bytes(&spec.udp.expect, &spec.udp.expect_hex),
+            evaluator,
             timeout: spec.timeout(),
         })
     }
 
-    async fn run(&self, context: &ProbeContext, _check: &CheckId<'_>) -> Ended {
-        timed!(self.timeout, |deadline, seen| match self
-            .ask(context, &mut deadline, &mut seen)
+    async fn run(&self, context: &ProbeContext, _check: &CheckId<'_>) -> ProbeOutput {
+        timed!(self.timeout, |deadline, observation| match self
+            .query(context, &mut deadline, &mut observation)
             .await
         {
             Ok(()) => self
-                .judge
-                .evaluate(&seen, &ResponseData::default(), context.0.time.unix_ms())
+                .evaluator
+                .evaluate(&observation, &ResponseData::default(), context.0.time.unix_ms())
                 .map_err(Failure::from),
             Err(failure) => Err(failure),
         })
@@ -71,69 +71,69 @@ impl Probe for UdpProbe {
 
 impl UdpProbe {
     /// Queries the target's addresses until one sends the expected response.
-    async fn ask(
+    async fn query(
         &self,
         context: &ProbeContext,
         deadline: &mut Deadline<'_>,
-        seen: &mut Observation,
+        observation: &mut Observation,
     ) -> Result<(), Failure> {
-        let to = (&self.target.destination, self.target.port);
-        let addresses = self.route.addresses_for(context, to, deadline, seen).await?;
-        let order = in_order(&addresses).take(limits::CONNECT_ADDRESSES);
-        let order = order.map(|address| SocketAddr::new(address, self.target.port));
+        let endpoint = (&self.target.destination, self.target.port);
+        let addresses = self.route.resolve_endpoint(context, endpoint, deadline, observation).await?;
+        let candidates = interleave_families(&addresses).take(limits::MAX_CONNECT_ADDRESSES);
+        let candidates = candidates.map(|address| SocketAddr::new(address, self.target.port));
 
-        let other = Mutex::new(None);
-        let began = clock::monotonic();
-        let mut race = Race::default();
-        let racing = race.run(order, |server| self.ask_one(server, &other));
-        let lost = match deadline.within(Phase::Processing, racing).await {
-            Ok(Ok((by, bytes, took))) => {
-                add(&mut seen.phases.processing, took);
-                seen.address = Some(by);
-                seen.body_bytes = bytes as u64;
+        let mismatch_sample = Mutex::new(None);
+        let start = clock::monotonic();
+        let mut race = AddressRace::default();
+        let attempts = race.run(candidates, |server| self.query_server(server, &mismatch_sample));
+        let error = match deadline.run_phase(Phase::Processing, attempts).await {
+            Ok(Ok((server, bytes, elapsed))) => {
+                add_duration(&mut observation.phases.processing, elapsed);
+                observation.address = Some(server);
+                observation.body_bytes = bytes as u64;
                 return Ok(());
             }
-            Ok(Err(lost)) => lost,
-            Err(struck) => race.end(struck),
+            Ok(Err(error)) => error,
+            Err(timeout) => race.handle_timeout(timeout),
         };
 
-        add(&mut seen.phases.processing, since(began));
-        seen.address = lost.address;
-        match other.into_inner().unwrap_or_else(PoisonError::into_inner) {
-            Some(sample) if lost.failure.reason == Reason::TimeoutProcessing => {
-                seen.sample = sample;
-                let message = format!("{} answered something else", self.target.shown);
+        add_duration(&mut observation.phases.processing, elapsed_since(start));
+        observation.address = error.address;
+        match mismatch_sample.into_inner().unwrap_or_else(PoisonError::into_inner) {
+            Some(sample) if error.failure.reason == Reason::TimeoutProcessing => {
+                observation.sample = sample;
+                let message = format!("{} answered something else", self.target.display_name);
                 Err(Failure::target(Reason::Of(&udp::UNEXPECTED_RESPONSE), message))
             }
-            _ => Err(lost.failure),
+            _ => Err(error.failure),
         }
     }
 
     /// Queries one server and waits for the expected response. The start of any other response is
     /// stored in `mismatch_sample`.
-    async fn ask_one(
+    async fn query_server(
         &self,
         server: SocketAddr,
-        other: &Mutex<Option<Vec<u8>>>,
-    ) -> Result<Answered, Lost> {
-        let mut socket = DatagramSocket::connected(server).await.map_err(Lost::Next)?;
-        let began = clock::monotonic();
-        let refused = |error: std::io::Error| Lost::Next(refusal(server, &error));
-        socket.socket().send(&self.question).await.map_err(refused)?;
+        mismatch_sample: &Mutex<Option<Vec<u8>>>,
+    ) -> Result<MatchedResponse, AttemptError> {
+        let mut socket = DatagramSocket::connect(server).await.map_err(AttemptError::Retryable)?;
+        let start = clock::monotonic();
+        let to_attempt_error = |error: std::io::Error| AttemptError::Retryable(classify_datagram_error(server, &error));
+        socket.socket().send(&self.payload).await.map_err(to_attempt_error)?;
 
-        let mut buffer = vec![0; limits::UDP_ANSWER_BYTES];
-        for _ in 0..limits::STRAYS {
-            let arrival = socket.receive(&mut buffer).await.map_err(refused)?;
-            let answer = &buffer[..arrival.bytes];
-            if self.wanted.is_empty() || memmem::find(answer, &self.wanted).is_some() {
-                let took = arrival.at.max(began).saturating_duration_since(began);
-                return Ok((server, arrival.bytes, took));
+        let mut buffer = vec![0; limits::MAX_UDP_RESPONSE_BYTES];
+        for _ in 0..limits::MAX_STRAY_DATAGRAMS {
+            let arrival = socket.receive(&mut buffer).await.map_err(to_attempt_error)?;
+            let response = &buffer[..arrival.bytes];
+            if self.expected.is_empty() || memmem::find(response, &self.expected).is_some() {
+                let elapsed = arrival.arrived_at.max(start).saturating_duration_since(start);
+                return Ok((server, arrival.bytes, elapsed));
             }
-            let sample = answer[..answer.len().min(MAX_SAMPLE_BYTES)].to_vec();
-            *other.lock().unwrap_or_else(PoisonError::into_inner) = Some(sample);
+            let sample = response[..response.len().min(MAX_SAMPLE_BYTES)].to_vec();
+            *mismatch_sample.lock().unwrap_or_else(PoisonError::into_inner) = Some(sample);
         }
 
-        let message = format!("{server} sent {} answers, none as expected", limits::STRAYS);
-        Err(Lost::Final(Failure::target(Reason::Of(&udp::UNEXPECTED_RESPONSE), message)))
+        let message = format!("{server} sent {} answers, none as expected", limits::MAX_STRAY_DATAGRAMS);
+        Err(AttemptError::Fatal(Failure::target(Reason::Of(&udp::UNEXPECTED_RESPONSE), message)))
     }
 }

@@ -4,7 +4,7 @@
 //! spent waiting for the peer, so that a phase with several reads, such as a TLS handshake,
 //! excludes the agent's scheduling delays and CPU time.
 
-use super::arrival::Arrivals;
+use super::arrival::TimestampedReader;
 use super::limits;
 use crate::clock;
 use std::cell::RefCell;
@@ -17,185 +17,185 @@ use tokio::net::TcpStream;
 use tokio_rustls::client::TlsStream;
 
 /// Maximum number of bytes per read.
-const READ_BYTES: usize = 16 * 1024;
+const MAX_READ_BYTES: usize = 16 * 1024;
 /// A first write of up to this size always fits in one segment, so Nagle's algorithm can't delay
 /// any of it.
-const FIRST_WRITE_BYTES: usize = 512;
+const SINGLE_SEGMENT_BYTES: usize = 512;
 
 thread_local! {
     /// Scratch buffer for reads. Using it avoids zeroing callers' buffers, which are large and
     /// rarely filled.
-    static ROOM: RefCell<Vec<u8>> = RefCell::new(vec![0; READ_BYTES]);
+    static READ_BUFFER: RefCell<Vec<u8>> = RefCell::new(vec![0; MAX_READ_BYTES]);
 }
 
 /// A stream that records the times of its reads and writes. Wrappers delegate to the inner stream.
-pub trait Stamped: AsyncRead + AsyncWrite + Unpin {
+pub trait TimedStream: AsyncRead + AsyncWrite + Unpin {
     /// Returns when the latest data or EOF arrived, or `None` before the first read.
-    fn arrived(&self) -> Option<Instant>;
+    fn last_received_at(&self) -> Option<Instant>;
 
     /// Returns when data was last passed to the kernel, or `None` before the first write.
     ///
     /// The time is taken before the system call, because the receiver may be scheduled before the
     /// call returns.
-    fn written(&self) -> Option<Instant>;
+    fn last_written_at(&self) -> Option<Instant>;
 
     /// Returns the total time spent waiting for the peer, summed from each read or write to the
     /// next arrival of data.
-    fn waited(&self) -> Duration;
+    fn total_wait(&self) -> Duration;
 }
 
-impl<S: Stamped> Stamped for TlsStream<S> {
-    fn arrived(&self) -> Option<Instant> {
-        self.get_ref().0.arrived()
+impl<S: TimedStream> TimedStream for TlsStream<S> {
+    fn last_received_at(&self) -> Option<Instant> {
+        self.get_ref().0.last_received_at()
     }
 
-    fn written(&self) -> Option<Instant> {
-        self.get_ref().0.written()
+    fn last_written_at(&self) -> Option<Instant> {
+        self.get_ref().0.last_written_at()
     }
 
-    fn waited(&self) -> Duration {
-        self.get_ref().0.waited()
+    fn total_wait(&self) -> Duration {
+        self.get_ref().0.total_wait()
     }
 }
 
-impl Stamped for Wire {
-    fn arrived(&self) -> Option<Instant> {
-        self.arrived
+impl TimedStream for TimedTcpStream {
+    fn last_received_at(&self) -> Option<Instant> {
+        self.last_received_at
     }
 
-    fn written(&self) -> Option<Instant> {
-        self.written
+    fn last_written_at(&self) -> Option<Instant> {
+        self.last_written_at
     }
 
-    fn waited(&self) -> Duration {
-        self.waited
+    fn total_wait(&self) -> Duration {
+        self.total_wait
     }
 }
 
 /// The peer exceeded the limit on bytes read from one connection.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, thiserror::Error)]
-#[error("more than {} bytes came", limits::WIRE_BYTES)]
-pub struct Flood;
+#[error("more than {} bytes came", limits::MAX_CONNECTION_BYTES)]
+pub struct ReadLimitExceeded;
 
-impl Flood {
+impl ReadLimitExceeded {
     /// Returns `true` if `error` wraps a `ReadLimitExceeded`.
-    pub fn is_in(error: &io::Error) -> bool {
+    pub fn is_cause_of(error: &io::Error) -> bool {
         error.get_ref().is_some_and(|inner| inner.is::<Self>())
     }
 }
 
 /// The TCP stream used by all probes, which records I/O timings.
 #[derive(Debug)]
-pub struct Wire {
+pub struct TimedTcpStream {
     stream: TcpStream,
-    arrivals: Arrivals,
+    arrivals: TimestampedReader,
     /// When the kernel last received data.
-    arrived: Option<Instant>,
+    last_received_at: Option<Instant>,
     /// When data was last passed to the kernel.
-    written: Option<Instant>,
+    last_written_at: Option<Instant>,
     /// Whether Nagle's algorithm is off.
-    undelayed: bool,
+    nodelay: bool,
     /// When the agent last read from or wrote to the stream.
-    attended: Instant,
+    last_io_at: Instant,
     /// Whether the last read found no data.
-    waiting: bool,
-    waited: Duration,
-    count: u64,
+    is_read_pending: bool,
+    total_wait: Duration,
+    bytes_read: u64,
     /// Whether the peer may send TCP urgent data. See [`Self::allow_urgent_data`].
-    urgent: bool,
+    allows_urgent_data: bool,
 }
 
-impl Wire {
+impl TimedTcpStream {
     /// Wraps an established connection. Kernel timestamps must have been enabled before connecting.
     pub fn new(stream: TcpStream) -> Self {
         Self {
             stream,
-            arrivals: Arrivals::new(),
-            arrived: None,
-            written: None,
-            undelayed: false,
-            attended: clock::monotonic(),
-            waiting: false,
-            waited: Duration::ZERO,
-            count: 0,
-            urgent: false,
+            arrivals: TimestampedReader::new(),
+            last_received_at: None,
+            last_written_at: None,
+            nodelay: false,
+            last_io_at: clock::monotonic(),
+            is_read_pending: false,
+            total_wait: Duration::ZERO,
+            bytes_read: 0,
+            allows_urgent_data: false,
         }
     }
 
     /// Enables support for protocols that send TCP urgent data (RFC 9293, section 3.8.5), such as
     /// Telnet and FTP. A read stops at the urgent mark even if more data is available.
-    pub fn may_be_urgent(self) -> Self {
-        Self { urgent: true, ..self }
+    pub fn allow_urgent_data(self) -> Self {
+        Self { allows_urgent_data: true, ..self }
     }
 
-    fn note(&mut self, at: Instant, read: Instant) {
-        self.waited += at.saturating_duration_since(self.attended);
-        self.attended = read;
-        self.arrived = Some(at);
-        self.waiting = false;
+    fn record_read(&mut self, received_at: Instant, read_at: Instant) {
+        self.total_wait += received_at.saturating_duration_since(self.last_io_at);
+        self.last_io_at = read_at;
+        self.last_received_at = Some(received_at);
+        self.is_read_pending = false;
     }
 
     /// Records the end of the stream, which has no kernel timestamp.
     ///
     /// An EOF read immediately after data is assumed to have arrived with that data. Otherwise
     /// `read_at` is used.
-    fn note_end(&mut self, found: Instant) {
-        if self.waiting || self.arrived.is_none() {
-            self.arrived = Some(found);
+    fn record_eof(&mut self, read_at: Instant) {
+        if self.is_read_pending || self.last_received_at.is_none() {
+            self.last_received_at = Some(read_at);
         }
-        self.attended = found;
-        self.waiting = false;
+        self.last_io_at = read_at;
+        self.is_read_pending = false;
     }
 
     /// Disables Nagle's algorithm if it could delay an upcoming write of `len` bytes. Most checks
     /// write a single segment, and so avoid the system call.
-    fn undelay(&mut self, bytes: usize) -> io::Result<()> {
-        if !self.undelayed && (self.written.is_some() || bytes > FIRST_WRITE_BYTES) {
+    fn set_nodelay_if_needed(&mut self, len: usize) -> io::Result<()> {
+        if !self.nodelay && (self.last_written_at.is_some() || len > SINGLE_SEGMENT_BYTES) {
             self.stream.set_nodelay(true)?;
-            self.undelayed = true;
+            self.nodelay = true;
         }
         Ok(())
     }
 
-    fn note_write(&mut self, handed_over: Instant) {
-        self.written = Some(handed_over);
-        self.attended = handed_over;
+    fn record_write(&mut self, written_at: Instant) {
+        self.last_written_at = Some(written_at);
+        self.last_io_at = written_at;
     }
 
     /// Attempts a single non-blocking read.
     fn try_read(&mut self, buffer: &mut [u8]) -> io::Result<usize> {
-        let (stream, arrivals, urgent) = (&self.stream, &self.arrivals, self.urgent);
-        let mut short = None;
-        let tried = stream.try_io(Interest::READABLE, || {
+        let (stream, arrivals, allows_urgent_data) = (&self.stream, &self.arrivals, self.allows_urgent_data);
+        let mut short_read = None;
+        let result = stream.try_io(Interest::READABLE, || {
             let arrival = arrivals.receive(stream, buffer)?;
-            if urgent || arrival.bytes == 0 || arrival.bytes == buffer.len() {
+            if allows_urgent_data || arrival.bytes == 0 || arrival.bytes == buffer.len() {
                 return Ok(arrival);
             }
             // A short read means that the socket is drained. Return `WouldBlock` to clear its
             // readiness and avoid a redundant system call.
-            short = Some(arrival);
+            short_read = Some(arrival);
             Err(io::ErrorKind::WouldBlock.into())
         });
-        let arrival = match short {
+        let arrival = match short_read {
             Some(arrival) => arrival,
-            None => tried?,
+            None => result?,
         };
 
         match arrival.bytes {
-            0 if !buffer.is_empty() => self.note_end(arrival.read),
+            0 if !buffer.is_empty() => self.record_eof(arrival.read_at),
             0 => {}
-            _ => self.note(arrival.at, arrival.read),
+            _ => self.record_read(arrival.arrived_at, arrival.read_at),
         }
 
-        self.count += arrival.bytes as u64;
-        if self.count > limits::WIRE_BYTES {
-            return Err(io::Error::new(io::ErrorKind::InvalidData, Flood));
+        self.bytes_read += arrival.bytes as u64;
+        if self.bytes_read > limits::MAX_CONNECTION_BYTES {
+            return Err(io::Error::new(io::ErrorKind::InvalidData, ReadLimitExceeded));
         }
         Ok(arrival.bytes)
     }
 }
 
-impl AsyncRead for Wire {
+impl AsyncRead for TimedTcpStream {
     fn poll_read(
         mut self: Pin<&mut Self>,
         cx: &mut Context<'_>,
@@ -203,18 +203,18 @@ impl AsyncRead for Wire {
     ) -> Poll<io::Result<()>> {
         loop {
             let Poll::Ready(readable) = self.stream.poll_read_ready(cx) else {
-                self.waiting = true;
+                self.is_read_pending = true;
                 return Poll::Pending;
             };
             readable?;
 
-            let read = ROOM.with_borrow_mut(|room| {
-                let room = &mut room[..buffer.remaining().min(READ_BYTES)];
-                let bytes = self.try_read(room)?;
-                buffer.put_slice(&room[..bytes]);
+            let result = READ_BUFFER.with_borrow_mut(|scratch| {
+                let scratch = &mut scratch[..buffer.remaining().min(MAX_READ_BYTES)];
+                let len = self.try_read(scratch)?;
+                buffer.put_slice(&scratch[..len]);
                 Ok::<_, io::Error>(())
             });
-            match read {
+            match result {
                 Ok(()) => return Poll::Ready(Ok(())),
                 Err(error) if error.kind() == io::ErrorKind::WouldBlock => {}
                 Err(error) if error.kind() == io::ErrorKind::Interrupted => {}
@@ -224,16 +224,16 @@ impl AsyncRead for Wire {
     }
 }
 
-impl AsyncWrite for Wire {
+impl AsyncWrite for TimedTcpStream {
     fn poll_write(
         mut self: Pin<&mut Self>,
         cx: &mut Context<'_>,
         bytes: &[u8],
     ) -> Poll<io::Result<usize>> {
-        self.undelay(bytes.len())?;
+        self.set_nodelay_if_needed(bytes.len())?;
         let now = clock::monotonic();
         let written = ready!(Pin::new(&mut self.stream).poll_write(cx, bytes));
-        self.note_write(now);
+        self.record_write(now);
         Poll::Ready(written)
     }
 
@@ -242,10 +242,10 @@ impl AsyncWrite for Wire {
         cx: &mut Context<'_>,
         slices: &[IoSlice<'_>],
     ) -> Poll<io::Result<usize>> {
-        self.undelay(slices.iter().map(|slice| slice.len()).sum())?;
+        self.set_nodelay_if_needed(slices.iter().map(|slice| slice.len()).sum())?;
         let now = clock::monotonic();
         let written = ready!(Pin::new(&mut self.stream).poll_write_vectored(cx, slices));
-        self.note_write(now);
+        self.record_write(now);
         Poll::Ready(written)
     }
 
@@ -269,43 +269,43 @@ mod tests {
     use tokio::net::TcpListener;
 
     #[tokio::test]
-    async fn only_what_could_be_held_back_is_sent_without_delay() {
+    async fn nodelay_is_set_only_for_large_or_repeated_writes() {
         let listener = TcpListener::bind("127.0.0.1:0").await.expect("a free port");
         let address = listener.local_addr().expect("its address");
-        for (writes, undelayed) in [
+        for (writes, expect_nodelay) in [
             (&[][..], false),
-            (&[FIRST_WRITE_BYTES], false),
-            (&[FIRST_WRITE_BYTES + 1], true),
+            (&[SINGLE_SEGMENT_BYTES], false),
+            (&[SINGLE_SEGMENT_BYTES + 1], true),
             (&[1, 1], true),
         ] {
-            let mut wire = Wire::new(TcpStream::connect(address).await.expect("a connection"));
-            for bytes in writes {
-                wire.write_all(&vec![0; *bytes]).await.expect("sent");
+            let mut client = TimedTcpStream::new(TcpStream::connect(address).await.expect("a connection"));
+            for len in writes {
+                client.write_all(&vec![0; *len]).await.expect("sent");
             }
-            assert_eq!(wire.stream.nodelay().expect("an option"), undelayed, "{writes:?}");
+            assert_eq!(client.stream.nodelay().expect("an option"), expect_nodelay, "{writes:?}");
         }
     }
 
     #[tokio::test]
-    async fn a_flood_is_not_read_for_ever() {
+    async fn read_fails_after_connection_byte_limit() {
         let listener = TcpListener::bind("127.0.0.1:0").await.expect("a free port");
         let address = listener.local_addr().expect("its address");
-        let flood = tokio::spawn(async move {
+        let server = tokio::spawn(async move {
             let (mut stream, _) = listener.accept().await.expect("a client");
             while stream.write_all(&[0; 64 * 1024]).await.is_ok() {}
         });
 
-        let mut wire = Wire::new(TcpStream::connect(address).await.expect("a connection"));
-        let (mut room, mut count) = (vec![0; 64 * 1024], 0);
+        let mut client = TimedTcpStream::new(TcpStream::connect(address).await.expect("a connection"));
+        let (mut buffer, mut bytes_read) = (vec![0; 64 * 1024], 0);
         let error = loop {
-            match wire.read(&mut room).await {
-                Ok(bytes) => count += bytes as u64,
+            match client.read(&mut buffer).await {
+                Ok(bytes) => bytes_read += bytes as u64,
                 Err(error) => break error,
             }
         };
-        assert!(Flood::is_in(&error), "{error:?}");
-        assert!(count <= limits::WIRE_BYTES);
-        drop(wire);
-        flood.await.expect("the other side");
+        assert!(ReadLimitExceeded::is_cause_of(&error), "{error:?}");
+        assert!(bytes_read <= limits::MAX_CONNECTION_BYTES);
+        drop(client);
+        server.await.expect("the other side");
     }
 }

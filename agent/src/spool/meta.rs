@@ -28,7 +28,7 @@ pub(super) struct Meta {
 
 impl Meta {
     /// Returns the initial metadata for a new agent key.
-    pub(super) fn fresh() -> Self {
+    pub(super) fn initial() -> Self {
         let lane = LaneMeta { next: 1, acknowledged_below: 1 };
         Self { live: lane, backlog: lane, complete_through_ms: None, last_segment: 0 }
     }
@@ -47,7 +47,7 @@ impl Meta {
     /// Loads the metadata. Returns `None` if the file is missing or invalid, in which case the
     /// sequence numbers are unknown.
     pub(super) fn load(dir: &Path) -> io::Result<Option<Self>> {
-        let bytes = durable::read(&Self::path(dir), limits::SMALL_FILE_BYTES)?;
+        let bytes = durable::read(&Self::path(dir), limits::MAX_STATE_FILE_BYTES)?;
         Ok(bytes.and_then(|bytes| serde_json::from_slice(&bytes).ok()))
     }
 

@@ -30,7 +30,7 @@ use std::sync::Arc;
 use std::sync::atomic::{AtomicBool, Ordering};
 use tokio::sync::{mpsc, oneshot, watch};
 use tracing::info;
-use writer::{Command, Surroundings, Writer};
+use writer::{Command, WriterContext, Writer};
 
 /// An error that occurred while opening the spool.
 #[derive(Debug, thiserror::Error)]
@@ -58,33 +58,33 @@ pub struct SealReport {
 
 /// The control plane's acknowledgement that it has stored a batch.
 #[derive(Debug, Clone, Copy)]
-pub struct Acknowledged {
+pub struct BatchAcknowledgement {
     pub lane: Lane,
     pub number: u64,
     pub stored: u32,
     pub duplicates: u32,
-    pub refused: u32,
+    pub rejected: u32,
 }
 
 /// The changes made to align the spool's sequence numbers with the control plane's.
 #[derive(Debug, Default)]
 pub struct Reconciliation {
     /// Lanes that skipped ahead, each with its new next sequence number.
-    pub begin: Vec<(Lane, u64)>,
+    pub skipped_to: Vec<(Lane, u64)>,
     /// Empty batches that were created to replace lost batches.
-    pub filled: Vec<(Lane, u64)>,
+    pub replacements: Vec<(Lane, u64)>,
 }
 
 /// The next sequence number in each lane. All lower numbers have been sealed.
 #[derive(Debug, Clone, Copy, Default, PartialEq, Eq)]
-pub struct Numbers {
+pub struct SequenceNumbers {
     pub live: u64,
     pub backlog: u64,
 }
 
-impl Numbers {
+impl SequenceNumbers {
     /// Returns the next sequence number in `lane`.
-    pub fn of(&self, lane: Lane) -> u64 {
+    pub fn get(&self, lane: Lane) -> u64 {
         match lane {
             Lane::Live => self.live,
             Lane::Backlog => self.backlog,
@@ -96,30 +96,30 @@ impl Numbers {
 #[derive(Debug, Clone)]
 pub struct Spool {
     commands: mpsc::Sender<Command>,
-    numbers: watch::Receiver<Numbers>,
-    session: Arc<AtomicBool>,
+    next_numbers: watch::Receiver<SequenceNumbers>,
+    is_connected: Arc<AtomicBool>,
 }
 
 /// The state recovered from disk when the spool is opened.
 #[derive(Debug)]
-pub struct Found {
+pub struct SpoolContents {
     pub resume: ResumeState,
-    pub live: Vec<u64>,
-    pub backlog: Vec<u64>,
-    pub numbers: Numbers,
+    pub pending_live: Vec<u64>,
+    pub pending_backlog: Vec<u64>,
+    pub next_numbers: SequenceNumbers,
 }
 
-fn directory(state_dir: &Path) -> PathBuf {
+fn spool_dir(state_dir: &Path) -> PathBuf {
     state_dir.join("spool")
 }
 
 /// Creates the spool for a new agent key. An existing spool is left unchanged.
 pub fn create(state_dir: &Path) -> Result<(), SpoolError> {
-    let dir = directory(state_dir);
-    let error = |source| SpoolError { dir: dir.clone(), source };
-    durable::private_dir(&dir).map_err(error)?;
-    if Meta::load(&dir).map_err(error)?.is_none() {
-        Meta::fresh().save(&dir).map_err(error)?;
+    let dir = spool_dir(state_dir);
+    let to_error = |source| SpoolError { dir: dir.clone(), source };
+    durable::create_private_dir(&dir).map_err(to_error)?;
+    if Meta::load(&dir).map_err(to_error)?.is_none() {
+        Meta::initial().save(&dir).map_err(to_error)?;
     }
     Ok(())
 }
@@ -132,100 +132,100 @@ impl Spool {
         key: AgentKey,
         boot_id: [u8; 16],
         metrics: Arc<Metrics>,
-    ) -> Result<(Self, Found), SpoolError> {
-        let dir = directory(state_dir);
-        let error = |source| SpoolError { dir: dir.clone(), source };
-        durable::private_dir(&dir).map_err(error)?;
+    ) -> Result<(Self, SpoolContents), SpoolError> {
+        let dir = spool_dir(state_dir);
+        let to_error = |source| SpoolError { dir: dir.clone(), source };
+        durable::create_private_dir(&dir).map_err(to_error)?;
 
-        let recovered = recover::recover(&dir, spool_limits).map_err(error)?;
-        metrics.spool.corrupt_records_total.inc_by(recovered.corrupt as u64);
+        let recovered = recover::recover(&dir, spool_limits).map_err(to_error)?;
+        metrics.spool.corrupt_records_total.inc_by(recovered.corrupt_count as u64);
         info!(
-            waiting = recover::waiting(&recovered.spool),
+            waiting = recover::pending_count(&recovered.spool),
             bytes = recovered.spool.bytes(),
             numbers_known = recovered.numbers_known,
             "spool opened"
         );
 
-        let next = |lane| recovered.spool.next_number(lane);
-        let found = Found {
-            numbers: Numbers { live: next(Lane::Live), backlog: next(Lane::Backlog) },
+        let next_number = |lane| recovered.spool.next_number(lane);
+        let contents = SpoolContents {
+            next_numbers: SequenceNumbers { live: next_number(Lane::Live), backlog: next_number(Lane::Backlog) },
             resume: recovered.resume.clone(),
-            live: recovered.spool.unacked_numbers(Lane::Live).collect(),
-            backlog: recovered.spool.unacked_numbers(Lane::Backlog).collect(),
+            pending_live: recovered.spool.unacked_numbers(Lane::Live).collect(),
+            pending_backlog: recovered.spool.unacked_numbers(Lane::Backlog).collect(),
         };
 
-        let session = Arc::new(AtomicBool::new(false));
-        let (numbers_tx, numbers) = watch::channel(Numbers::default());
-        let (commands, receiver) = mpsc::channel(limits::SPOOL_QUEUE);
-        let around = Surroundings {
+        let is_connected = Arc::new(AtomicBool::new(false));
+        let (numbers_tx, next_numbers) = watch::channel(SequenceNumbers::default());
+        let (commands, receiver) = mpsc::channel(limits::SPOOL_QUEUE_CAPACITY);
+        let context = WriterContext {
             dir: dir.clone(),
             key,
             boot_id,
-            session: session.clone(),
-            numbers: numbers_tx,
+            is_connected: is_connected.clone(),
+            next_numbers: numbers_tx,
             metrics,
         };
-        let writer = Writer::new(recovered, around);
+        let writer = Writer::new(recovered, context);
         std::thread::Builder::new()
             .name("spool".to_owned())
             .spawn(move || writer.run(receiver))
-            .map_err(error)?;
+            .map_err(to_error)?;
 
-        Ok((Self { commands, numbers, session }, found))
+        Ok((Self { commands, next_numbers, is_connected }, contents))
     }
 
     /// Queues `request` for sealing. If the writer is busy or has stopped, the request is handed
     /// back so that it can be retried.
     pub fn seal(&self, request: SealRequest) -> Result<oneshot::Receiver<SealReport>, SealRequest> {
-        let (reply, answer) = oneshot::channel();
+        let (reply, receiver) = oneshot::channel();
         match self.commands.try_send(Command::Seal(request, reply)) {
-            Ok(()) => Ok(answer),
+            Ok(()) => Ok(receiver),
             Err(error) => match error.into_inner() {
                 Command::Seal(request, _) => Err(request),
-                _ => Ok(answer),
+                _ => Ok(receiver),
             },
         }
     }
 
     /// Marks a batch as stored by the control plane.
-    pub async fn acknowledged(&self, acknowledged: Acknowledged) {
+    pub async fn acknowledge(&self, acknowledged: BatchAcknowledgement) {
         // It is safe to lose this if the writer has stopped, because the batch is resent and
         // acknowledged again after a restart.
-        let _gone = self.commands.send(Command::Acknowledged(acknowledged)).await;
+        let _result = self.commands.send(Command::Acknowledge(acknowledged)).await;
     }
 
     /// Reads the envelope of an unacknowledged batch.
     pub async fn read(&self, lane: Lane, number: u64) -> Option<Bytes> {
-        let (reply, answer) = oneshot::channel();
+        let (reply, receiver) = oneshot::channel();
         self.commands.send(Command::Read(lane, number, reply)).await.ok()?;
-        answer.await.ok().flatten()
+        receiver.await.ok().flatten()
     }
 
     /// Aligns the spool's sequence numbers with those the control plane expects.
     pub async fn reconcile(&self, live: Option<u64>, backlog: Option<u64>) -> Reconciliation {
-        let (reply, answer) = oneshot::channel();
+        let (reply, receiver) = oneshot::channel();
         let command = Command::Reconcile { live, backlog, reply };
         if self.commands.send(command).await.is_err() {
             return Reconciliation::default();
         }
-        answer.await.unwrap_or_default()
+        receiver.await.unwrap_or_default()
     }
 
     /// Returns a receiver for the next sequence numbers, which advance as batches are sealed.
-    pub fn numbers(&self) -> watch::Receiver<Numbers> {
-        self.numbers.clone()
+    pub fn watch_numbers(&self) -> watch::Receiver<SequenceNumbers> {
+        self.next_numbers.clone()
     }
 
     /// Sets whether a session is established, which determines the lane for new batches.
-    pub fn set_session(&self, established: bool) {
-        self.session.store(established, Ordering::Relaxed);
+    pub fn set_connected(&self, established: bool) {
+        self.is_connected.store(established, Ordering::Relaxed);
     }
 
     /// Saves the metadata and stops the writer thread.
     pub async fn shut_down(&self) {
-        let (reply, answer) = oneshot::channel();
+        let (reply, receiver) = oneshot::channel();
         if self.commands.send(Command::Shutdown(reply)).await.is_ok() {
-            let _gone = answer.await;
+            let _result = receiver.await;
         }
     }
 }

@@ -11,15 +11,15 @@
 //! and reading continues at the next marker with a valid record. Bytes after the last valid record
 //! are the rest of an interrupted write.
 
-use crate::limits::RECORD_BYTES;
+use crate::limits::MAX_RECORD_BYTES;
 use bytes::{Buf, BufMut, Bytes, BytesMut};
 use hyperverge_agent_core::Lane;
 
 /// The magic bytes at the start of every segment file.
-pub(super) const FILE_HEAD: &[u8; 16] = b"hyperverge-spl1\n";
-const MARKER: &[u8; 4] = b"HVR1";
-const HEAD_BYTES: usize = 12;
-const BODY_HEAD_BYTES: usize = 1 + 8 + 4 + 8 + 8 + 1 + 8;
+pub(super) const FILE_HEADER: &[u8; 16] = b"hyperverge-spl1\n";
+const RECORD_MARKER: &[u8; 4] = b"HVR1";
+const HEADER_BYTES: usize = 12;
+const METADATA_BYTES: usize = 1 + 8 + 4 + 8 + 8 + 1 + 8;
 
 /// A sealed batch, with metadata that can be read without decoding the batch.
 #[derive(Debug, Clone, PartialEq, Eq)]
@@ -36,17 +36,17 @@ pub(super) struct Record {
 
 /// The reason a record can't be decoded.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
-enum Damage {
+enum DecodeError {
     /// The file ends in the middle of the record, or the record marker is missing.
-    Torn,
+    Incomplete,
     Corrupt,
 }
 
 impl Record {
     pub(super) fn encode(&self) -> Bytes {
-        let length = BODY_HEAD_BYTES + self.envelope.len();
-        let mut out = BytesMut::with_capacity(HEAD_BYTES + length);
-        out.put_slice(MARKER);
+        let length = METADATA_BYTES + self.envelope.len();
+        let mut out = BytesMut::with_capacity(HEADER_BYTES + length);
+        out.put_slice(RECORD_MARKER);
         out.put_u32(length as u32);
         out.put_u32(0);
         out.put_u8(self.lane.to_wire() as u8);
@@ -58,51 +58,51 @@ impl Record {
         out.put_i64(self.complete_through_ms.unwrap_or_default());
         out.put_slice(&self.envelope);
 
-        let crc = crc32fast::hash(&out[HEAD_BYTES..]);
-        out[8..HEAD_BYTES].copy_from_slice(&crc.to_be_bytes());
+        let crc = crc32fast::hash(&out[HEADER_BYTES..]);
+        out[8..HEADER_BYTES].copy_from_slice(&crc.to_be_bytes());
         out.freeze()
     }
 
     /// Decodes the record at the start of `bytes`, returning it with its encoded length.
-    fn decode(bytes: &Bytes) -> Result<(Self, usize), Damage> {
-        if bytes.len() < HEAD_BYTES || !bytes.starts_with(MARKER) {
-            return Err(Damage::Torn);
+    fn decode(bytes: &Bytes) -> Result<(Self, usize), DecodeError> {
+        if bytes.len() < HEADER_BYTES || !bytes.starts_with(RECORD_MARKER) {
+            return Err(DecodeError::Incomplete);
         }
 
-        let mut head = &bytes[4..HEAD_BYTES];
-        let (length, crc) = (head.get_u32() as usize, head.get_u32());
-        if !(BODY_HEAD_BYTES..=RECORD_BYTES).contains(&length) {
-            return Err(Damage::Corrupt);
+        let mut header = &bytes[4..HEADER_BYTES];
+        let (length, crc) = (header.get_u32() as usize, header.get_u32());
+        if !(METADATA_BYTES..=MAX_RECORD_BYTES).contains(&length) {
+            return Err(DecodeError::Corrupt);
         }
-        if bytes.len() < HEAD_BYTES + length {
-            return Err(Damage::Torn);
+        if bytes.len() < HEADER_BYTES + length {
+            return Err(DecodeError::Incomplete);
         }
 
-        let mut body = bytes.slice(HEAD_BYTES..HEAD_BYTES + length);
+        let mut body = bytes.slice(HEADER_BYTES..HEADER_BYTES + length);
         if crc32fast::hash(&body) != crc {
-            return Err(Damage::Corrupt);
+            return Err(DecodeError::Corrupt);
         }
 
-        let lane = Lane::from_wire(i32::from(body.get_u8())).ok_or(Damage::Corrupt)?;
+        let lane = Lane::from_wire(i32::from(body.get_u8())).ok_or(DecodeError::Corrupt)?;
         let (number, rows) = (body.get_u64(), body.get_u32());
         let (sealed_ms, max_due_ms) = (body.get_i64(), body.get_i64());
-        let dated = body.get_u8() == 1;
-        let complete = body.get_i64();
+        let has_complete_through = body.get_u8() == 1;
+        let complete_through_ms = body.get_i64();
         let record = Self {
             lane,
             number,
             rows,
             sealed_ms,
             max_due_ms,
-            complete_through_ms: dated.then_some(complete),
+            complete_through_ms: has_complete_through.then_some(complete_through_ms),
             envelope: body,
         };
-        Ok((record, HEAD_BYTES + length))
+        Ok((record, HEADER_BYTES + length))
     }
 
     /// Decodes `bytes` as exactly one record. Returns `None` if the record is corrupt.
-    pub(super) fn decode_one(bytes: &Bytes) -> Option<Self> {
-        Self::decode(bytes).ok().filter(|(_, length)| *length == bytes.len()).map(|(r, _)| r)
+    pub(super) fn decode_exact(bytes: &Bytes) -> Option<Self> {
+        Self::decode(bytes).ok().filter(|(_, length)| *length == bytes.len()).map(|(record, _)| record)
     }
 }
 
@@ -112,42 +112,42 @@ pub(super) struct Segment {
     /// Each valid record, preceded by its offset and length in the file.
     pub(super) records: Vec<(u64, u64, Record)>,
     /// Number of corrupt byte ranges that were skipped.
-    pub(super) corrupt: usize,
+    pub(super) corrupt_count: usize,
     /// Offset of the end of the last valid record.
-    pub(super) whole_bytes: u64,
+    pub(super) valid_len: u64,
 }
 
 /// Parses a segment file, skipping corrupt records.
-pub(super) fn read_segment(file: &Bytes) -> Segment {
+pub(super) fn parse_segment(file: &Bytes) -> Segment {
     let mut segment = Segment::default();
-    let mut at = if file.starts_with(FILE_HEAD) { FILE_HEAD.len() } else { 0 };
-    segment.whole_bytes = at as u64;
+    let mut offset = if file.starts_with(FILE_HEADER) { FILE_HEADER.len() } else { 0 };
+    segment.valid_len = offset as u64;
 
     let mut skipping = false;
-    while at < file.len() {
-        match Record::decode(&file.slice(at..)) {
+    while offset < file.len() {
+        match Record::decode(&file.slice(offset..)) {
             Ok((record, length)) => {
-                segment.records.push((at as u64, length as u64, record));
-                at += length;
-                segment.whole_bytes = at as u64;
-                segment.corrupt += usize::from(std::mem::take(&mut skipping));
+                segment.records.push((offset as u64, length as u64, record));
+                offset += length;
+                segment.valid_len = offset as u64;
+                segment.corrupt_count += usize::from(std::mem::take(&mut skipping));
             }
             Err(_) => {
                 skipping = true;
-                at += 1 + next_marker(&file[at + 1..]);
+                offset += 1 + next_marker(&file[offset + 1..]);
             }
         }
     }
 
     // Invalid trailing bytes come from an interrupted write. They only count as corruption if they
     // form a complete record with a bad checksum.
-    let tail = file.slice(segment.whole_bytes as usize..);
-    segment.corrupt += usize::from(Record::decode(&tail) == Err(Damage::Corrupt));
+    let tail = file.slice(segment.valid_len as usize..);
+    segment.corrupt_count += usize::from(Record::decode(&tail) == Err(DecodeError::Corrupt));
     segment
 }
 
 fn next_marker(bytes: &[u8]) -> usize {
-    bytes.windows(MARKER.len()).position(|window| window == MARKER).unwrap_or(bytes.len())
+    bytes.windows(RECORD_MARKER.len()).position(|window| window == RECORD_MARKER).unwrap_or(bytes.len())
 }
 
 #[cfg(test)]
@@ -167,55 +167,55 @@ mod tests {
         }
     }
 
-    fn file(records: &[Record]) -> Vec<u8> {
-        let mut file = FILE_HEAD.to_vec();
+    fn encode_segment(records: &[Record]) -> Vec<u8> {
+        let mut file = FILE_HEADER.to_vec();
         records.iter().for_each(|record| file.extend_from_slice(&record.encode()));
         file
     }
 
     proptest! {
         #[test]
-        fn a_torn_tail_loses_only_itself(
+        fn truncation_loses_only_incomplete_record(
             sizes in prop::collection::vec(0usize..400, 1..8),
-            cut in 0usize..3_000,
+            truncate_at in 0usize..3_000,
         ) {
             let records: Vec<_> =
-                sizes.iter().enumerate().map(|(n, size)| record(n as u64, vec![7; *size])).collect();
-            let whole = file(&records);
-            let cut = cut.min(whole.len());
-            let segment = read_segment(&Bytes::copy_from_slice(&whole[..cut]));
-            let mut end = FILE_HEAD.len();
-            let mut fits = 0;
+                sizes.iter().enumerate().map(|(number, size)| record(number as u64, vec![7; *size])).collect();
+            let encoded = encode_segment(&records);
+            let truncate_at = truncate_at.min(encoded.len());
+            let segment = parse_segment(&Bytes::copy_from_slice(&encoded[..truncate_at]));
+            let mut end = FILE_HEADER.len();
+            let mut complete_count = 0;
             for record in &records {
                 end += record.encode().len();
-                fits += usize::from(end <= cut);
+                complete_count += usize::from(end <= truncate_at);
             }
-            prop_assert_eq!(segment.records.len(), fits);
-            prop_assert_eq!(segment.corrupt, 0);
+            prop_assert_eq!(segment.records.len(), complete_count);
+            prop_assert_eq!(segment.corrupt_count, 0);
             for ((_, _, read), written) in segment.records.iter().zip(&records) {
                 prop_assert_eq!(read, written);
             }
         }
 
         #[test]
-        fn a_flipped_bit_loses_one_record_and_is_counted(
-            at in 0usize..10_000,
+        fn bit_flip_loses_exactly_one_record(
+            offset in 0usize..10_000,
             bit in 0u8..8,
         ) {
             let records: Vec<_> = (0..5).map(|n| record(n, vec![n as u8; 100])).collect();
-            let mut bytes = file(&records);
-            let at = FILE_HEAD.len() + at % (bytes.len() - FILE_HEAD.len());
-            bytes[at] ^= 1 << bit;
-            let hit = (at - FILE_HEAD.len()) / records[0].encode().len();
-            let segment = read_segment(&bytes.into());
-            let read: Vec<_> = segment.records.iter().map(|(_, _, r)| r.number).collect();
-            let expected: Vec<_> = (0..5).filter(|n| *n != hit as u64).collect();
-            prop_assert_eq!(read, expected);
+            let mut bytes = encode_segment(&records);
+            let offset = FILE_HEADER.len() + offset % (bytes.len() - FILE_HEADER.len());
+            bytes[offset] ^= 1 << bit;
+            let corrupt_index = (offset - FILE_HEADER.len()) / records[0].encode().len();
+            let segment = parse_segment(&bytes.into());
+            let recovered: Vec<_> = segment.records.iter().map(|(_, _, entry)| entry.number).collect();
+            let expected: Vec<_> = (0..5).filter(|n| *n != corrupt_index as u64).collect();
+            prop_assert_eq!(recovered, expected);
         }
 
         #[test]
-        fn no_bytes_crash_the_reader(bytes: Vec<u8>) {
-            let _segment = read_segment(&bytes.into());
+        fn parsing_arbitrary_bytes_does_not_panic(bytes: Vec<u8>) {
+            let _segment = parse_segment(&bytes.into());
         }
     }
 }

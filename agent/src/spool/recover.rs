@@ -24,12 +24,12 @@ use uuid::Uuid;
 
 /// The spool state reconstructed from disk.
 #[derive(Debug)]
-pub(super) struct Recovered {
+pub(super) struct RecoveredState {
     pub(super) spool: Spool,
     pub(super) resume: ResumeState,
     pub(super) numbers_known: bool,
     /// Number of corrupt records that were skipped.
-    pub(super) corrupt: usize,
+    pub(super) corrupt_count: usize,
     /// ID of the latest segment ever created.
     pub(super) last_segment: u64,
 }
@@ -39,59 +39,59 @@ pub(super) fn segment_path(dir: &Path, id: u64) -> PathBuf {
 }
 
 /// Reads all segments in `dir`, truncating any partially written records.
-pub(super) fn recover(dir: &Path, limits: SpoolLimits) -> io::Result<Recovered> {
+pub(super) fn recover(dir: &Path, limits: SpoolLimits) -> io::Result<RecoveredState> {
     let meta = Meta::load(dir)?;
-    let known = meta.clone().unwrap_or_else(Meta::fresh);
-    let mut spool = Spool::new(limits, known.live.next, known.backlog.next);
-    spool.handle_complete_through(known.complete_through_ms, i64::MAX);
+    let saved = meta.clone().unwrap_or_else(Meta::initial);
+    let mut spool = Spool::new(limits, saved.live.next, saved.backlog.next);
+    spool.handle_complete_through(saved.complete_through_ms, i64::MAX);
 
-    let mut corrupt = 0;
-    let mut last_found = 0;
-    let mut rows_beyond: Vec<Record> = Vec::new();
+    let mut corrupt_count = 0;
+    let mut last_found_id = 0;
+    let mut recent_records: Vec<Record> = Vec::new();
     for id in segment_ids(dir)? {
-        let segment = read(dir, id)?;
-        corrupt += segment.corrupt;
-        last_found = id;
-        spool.add_segment_overhead(id, record::FILE_HEAD.len() as u64);
+        let segment = load_segment(dir, id)?;
+        corrupt_count += segment.corrupt_count;
+        last_found_id = id;
+        spool.add_segment_overhead(id, record::FILE_HEADER.len() as u64);
         for (offset, bytes, record) in segment.records {
-            let acknowledged = record.number < known.lane(record.lane).acknowledged_below;
-            let sealed = place(&record, id, offset, bytes);
+            let acknowledged = record.number < saved.lane(record.lane).acknowledged_below;
+            let sealed = index_entry(&record, id, offset, bytes);
             spool.handle_sealed(sealed, acknowledged);
             // Older batches are already reflected in `meta.json`.
-            if record.number >= known.lane(record.lane).next {
-                let through = record.complete_through_ms;
-                spool.handle_complete_through(through, record.sealed_ms);
+            if record.number >= saved.lane(record.lane).next {
+                let complete_through_ms = record.complete_through_ms;
+                spool.handle_complete_through(complete_through_ms, record.sealed_ms);
             }
 
             // Keep only records with rows after `complete_through`, which never decreases. If the
             // clock was set back, the slots of earlier rows have either passed or will run again.
-            let through = spool.complete_through_ms().unwrap_or(i64::MIN);
-            rows_beyond.retain(|earlier| earlier.max_due_ms > through);
-            if record.max_due_ms > through {
-                rows_beyond.push(record);
+            let complete_through_ms = spool.complete_through_ms().unwrap_or(i64::MIN);
+            recent_records.retain(|retained| retained.max_due_ms > complete_through_ms);
+            if record.max_due_ms > complete_through_ms {
+                recent_records.push(record);
             }
         }
     }
 
-    let resume = resume(&spool, &rows_beyond);
-    let nothing_ever = known.last_segment == 0 && last_found == 0;
-    let numbers_known = meta.is_some() && (nothing_ever || last_found >= known.last_segment.max(1));
-    let last_segment = known.last_segment.max(last_found);
-    Ok(Recovered { spool, resume, numbers_known, corrupt, last_segment })
+    let resume = resume_state(&spool, &recent_records);
+    let is_new_spool = saved.last_segment == 0 && last_found_id == 0;
+    let numbers_known = meta.is_some() && (is_new_spool || last_found_id >= saved.last_segment.max(1));
+    let last_segment = saved.last_segment.max(last_found_id);
+    Ok(RecoveredState { spool, resume, numbers_known, corrupt_count, last_segment })
 }
 
 /// Builds the scheduler's resume state, which identifies the slots that already have results.
-fn resume(spool: &Spool, rows_beyond: &[Record]) -> ResumeState {
-    let through = spool.complete_through_ms();
-    let mut resume = ResumeState { complete_through_ms: through, ..ResumeState::default() };
-    for record in rows_beyond {
-        let Some(batch) = batch_of(&record.envelope) else { continue };
+fn resume_state(spool: &Spool, recent_records: &[Record]) -> ResumeState {
+    let complete_through_ms = spool.complete_through_ms();
+    let mut resume = ResumeState { complete_through_ms, ..ResumeState::default() };
+    for record in recent_records {
+        let Some(batch) = decode_batch(&record.envelope) else { continue };
         if batch.undated {
             continue;
         }
         // Skip confirmation checks, which don't occupy a slot.
         for row in batch.rows.iter().filter(|row| row.burst_id.is_empty()) {
-            if Some(row.due_us / 1_000) > through
+            if Some(row.due_us / 1_000) > complete_through_ms
                 && let Ok(monitor) = Uuid::from_slice(&row.monitor_id)
             {
                 resume.reported_slots.insert((monitor, row.revision, row.slot));
@@ -102,12 +102,12 @@ fn resume(spool: &Spool, rows_beyond: &[Record]) -> ResumeState {
 }
 
 /// Decodes the batch in an envelope. The signature isn't verified, because the agent created it.
-pub(super) fn batch_of(envelope: &Bytes) -> Option<ResultBatch> {
+pub(super) fn decode_batch(envelope: &Bytes) -> Option<ResultBatch> {
     let envelope = Envelope::decode(envelope.clone()).ok()?;
     ResultBatch::decode(envelope.payload).ok()
 }
 
-pub(super) fn place(record: &Record, segment: u64, offset: u64, bytes: u64) -> SealedBatch {
+pub(super) fn index_entry(record: &Record, segment: u64, offset: u64, bytes: u64) -> SealedBatch {
     SealedBatch {
         lane: record.lane,
         number: record.number,
@@ -132,35 +132,35 @@ fn segment_ids(dir: &Path) -> io::Result<Vec<u64>> {
     Ok(ids)
 }
 
-fn read(dir: &Path, id: u64) -> io::Result<record::Segment> {
+fn load_segment(dir: &Path, id: u64) -> io::Result<record::Segment> {
     let path = segment_path(dir, id);
-    let most = hyperverge_agent_core::limits::MAX_SEGMENT_BYTES + limits::RECORD_BYTES as u64;
-    let bytes: Bytes = crate::durable::read(&path, most * 2)?.unwrap_or_default().into();
-    let segment = record::read_segment(&bytes);
+    let max_bytes = hyperverge_agent_core::limits::MAX_SEGMENT_BYTES + limits::MAX_RECORD_BYTES as u64;
+    let bytes: Bytes = crate::durable::read(&path, max_bytes * 2)?.unwrap_or_default().into();
+    let segment = record::parse_segment(&bytes);
 
-    let torn = bytes.len() as u64 - segment.whole_bytes;
-    if segment.corrupt > 0 {
+    let trailing_bytes = bytes.len() as u64 - segment.valid_len;
+    if segment.corrupt_count > 0 {
         warn!(
             segment = id,
-            records = segment.corrupt,
+            records = segment.corrupt_count,
             "spool records are damaged and were skipped"
         );
     }
 
-    if torn > 0 {
+    if trailing_bytes > 0 {
         warn!(
             segment = id,
-            bytes = torn,
+            bytes = trailing_bytes,
             "the spool's last record was not finished and is cut off"
         );
         let file = OpenOptions::new().write(true).open(&path)?;
-        file.set_len(segment.whole_bytes)?;
+        file.set_len(segment.valid_len)?;
         file.sync_all()?;
     }
     Ok(segment)
 }
 
 /// Returns the number of unacknowledged batches in all lanes, for logging.
-pub(super) fn waiting(spool: &Spool) -> usize {
+pub(super) fn pending_count(spool: &Spool) -> usize {
     Lane::ALL.into_iter().map(|lane| spool.unacked_count(lane)).sum()
 }

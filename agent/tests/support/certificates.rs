@@ -12,14 +12,14 @@ use tokio_rustls::TlsAcceptor;
 pub(crate) const ALGORITHM: &SignatureAlgorithm = &rcgen::PKCS_ECDSA_P256_SHA256;
 
 /// A certificate authority generated for one test.
-pub(crate) struct Authority(CertifiedIssuer<'static, KeyPair>);
+pub(crate) struct TestCa(CertifiedIssuer<'static, KeyPair>);
 
-impl Authority {
+impl TestCa {
     pub(crate) fn new() -> Self {
-        Self::named("Test Authority")
+        Self::with_name("Test Authority")
     }
 
-    pub(crate) fn named(name: &str) -> Self {
+    pub(crate) fn with_name(name: &str) -> Self {
         let mut params = CertificateParams::new(Vec::new()).expect("parameters");
         params.is_ca = IsCa::Ca(BasicConstraints::Unconstrained);
         params.distinguished_name.push(DnType::CommonName, name);
@@ -33,16 +33,16 @@ impl Authority {
 
     /// Returns a QUIC server's TLS configuration, with a valid certificate for `names`.
     pub(crate) fn quic_config(&self, names: &[&str]) -> ServerConfig {
-        let (certificate, key) = self.issued(params(names));
+        let (certificate, key) = self.issue_der(leaf_params(names));
         quic_config(certificate, &key)
     }
 
     /// Returns a TLS acceptor with a valid certificate for `names`.
     pub(crate) fn acceptor(&self, names: &[&str]) -> TlsAcceptor {
-        self.acceptor_of(params(names))
+        self.acceptor_with_params(leaf_params(names))
     }
 
-    pub(crate) fn acceptor_of(&self, params: CertificateParams) -> TlsAcceptor {
+    pub(crate) fn acceptor_with_params(&self, params: CertificateParams) -> TlsAcceptor {
         let (certificate, key) = self.issue(params);
         acceptor(vec![certificate.der().clone()], &key)
     }
@@ -52,7 +52,7 @@ impl Authority {
         (params.signed_by(&key, &self.0).expect("a certificate"), key)
     }
 
-    pub(crate) fn issued(&self, params: CertificateParams) -> (CertificateDer<'static>, KeyPair) {
+    pub(crate) fn issue_der(&self, params: CertificateParams) -> (CertificateDer<'static>, KeyPair) {
         let (certificate, key) = self.issue(params);
         (certificate.der().clone(), key)
     }
@@ -62,7 +62,7 @@ impl Authority {
     }
 }
 
-pub(crate) fn params(names: &[&str]) -> CertificateParams {
+pub(crate) fn leaf_params(names: &[&str]) -> CertificateParams {
     let names: Vec<String> = names.iter().map(|name| (*name).to_owned()).collect();
     let mut params = CertificateParams::new(names).expect("parameters");
     params.distinguished_name.push(DnType::CommonName, "Test Leaf");
@@ -70,7 +70,7 @@ pub(crate) fn params(names: &[&str]) -> CertificateParams {
 }
 
 /// Returns a TLS acceptor with a self-signed certificate, and that certificate in PEM format.
-pub(crate) fn self_signed(mut params: CertificateParams, is_ca: bool) -> (TlsAcceptor, String) {
+pub(crate) fn self_signed_acceptor(mut params: CertificateParams, is_ca: bool) -> (TlsAcceptor, String) {
     if is_ca {
         params.is_ca = IsCa::Ca(BasicConstraints::Unconstrained);
     }

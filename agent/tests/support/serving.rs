@@ -31,7 +31,7 @@ impl Drop for Server {
 
 impl Server {
     /// Starts a server that passes each connection to `serve`.
-    pub(crate) async fn raw<F, Fut>(serve: F) -> Self
+    pub(crate) async fn spawn<F, Fut>(serve: F) -> Self
     where
         F: Fn(TcpStream) -> Fut + Send + Sync + 'static,
         Fut: Future<Output = ()> + Send + 'static,
@@ -48,26 +48,26 @@ impl Server {
 
     /// Starts an HTTP server that passes each raw request to `handler`, sends the result and closes
     /// the connection.
-    pub(crate) async fn answering<F>(answer: F) -> Self
+    pub(crate) async fn with_handler<F>(handler: F) -> Self
     where
         F: Fn(&str) -> Vec<u8> + Send + Sync + 'static,
     {
-        let answer = Arc::new(answer);
-        Self::raw(move |mut stream| {
-            let answer = Arc::clone(&answer);
+        let handler = Arc::new(handler);
+        Self::spawn(move |mut stream| {
+            let handler = Arc::clone(&handler);
             async move {
                 let request = read_request(&mut stream).await;
                 // Ignore errors, because the client may already have disconnected.
-                drop(stream.write_all(&answer(&request)).await);
+                drop(stream.write_all(&handler(&request)).await);
             }
         })
         .await
     }
 
     /// Starts an HTTP server that sends the same `response` for every request.
-    pub(crate) async fn saying(text: impl Into<Vec<u8>>) -> Self {
-        let text = text.into();
-        Self::answering(move |_| text.clone()).await
+    pub(crate) async fn with_response(response: impl Into<Vec<u8>>) -> Self {
+        let response = response.into();
+        Self::with_handler(move |_| response.clone()).await
     }
 
     /// Returns the URL of `path` on this server.
@@ -78,20 +78,20 @@ impl Server {
 
 /// Reads one HTTP request, including the body if it has a `Content-Length`.
 pub(crate) async fn read_request(stream: &mut TcpStream) -> String {
-    let mut text = Vec::new();
+    let mut received = Vec::new();
     let mut buffer = [0; 4096];
     loop {
-        let read = stream.read(&mut buffer).await.unwrap_or(0);
-        text.extend_from_slice(&buffer[..read]);
-        let so_far = String::from_utf8_lossy(&text).into_owned();
-        if let Some((head, body)) = so_far.split_once("\r\n\r\n") {
-            let announced = header(head, "content-length").map_or(0, |n| n.parse().unwrap_or(0));
-            if body.len() >= announced {
-                return so_far;
+        let len = stream.read(&mut buffer).await.unwrap_or(0);
+        received.extend_from_slice(&buffer[..len]);
+        let request = String::from_utf8_lossy(&received).into_owned();
+        if let Some((head, body)) = request.split_once("\r\n\r\n") {
+            let content_length = header(head, "content-length").map_or(0, |value| value.parse().unwrap_or(0));
+            if body.len() >= content_length {
+                return request;
             }
         }
-        if read == 0 {
-            return so_far;
+        if len == 0 {
+            return request;
         }
     }
 }
@@ -105,64 +105,64 @@ pub(crate) fn header(request: &str, name: &str) -> Option<String> {
 }
 
 /// Builds an HTTP/1.1 response with a `Content-Length` header.
-pub(crate) fn answer(status: &str, headers: &str, body: &str) -> Vec<u8> {
+pub(crate) fn http_response(status: &str, headers: &str, body: &str) -> Vec<u8> {
     format!("HTTP/1.1 {status}\r\n{headers}Content-Length: {}\r\n\r\n{body}", body.len())
         .into_bytes()
 }
 
 /// Builds a `200 OK` response.
-pub(crate) fn ok(body: &str) -> Vec<u8> {
-    answer("200 OK", "", body)
+pub(crate) fn ok_response(body: &str) -> Vec<u8> {
+    http_response("200 OK", "", body)
 }
 
 /// Builds a response that redirects to `location`.
 pub(crate) fn redirect(status: u16, location: &str) -> Vec<u8> {
-    answer(&format!("{status} Moved"), &format!("Location: {location}\r\n"), "")
+    http_response(&format!("{status} Moved"), &format!("Location: {location}\r\n"), "")
 }
 
 /// A resolver backed by a table. Each lookup of a name returns its next address list, and the last
 /// list repeats indefinitely.
 #[derive(Debug, Default)]
-pub(crate) struct Names(Mutex<BTreeMap<String, Vec<Vec<IpAddr>>>>);
+pub(crate) struct FakeResolver(Mutex<BTreeMap<String, Vec<Vec<IpAddr>>>>);
 
-impl Names {
-    pub(crate) fn of(entries: &[(&str, &[&[&str]])]) -> Arc<Self> {
+impl FakeResolver {
+    pub(crate) fn from_entries(entries: &[(&str, &[&[&str]])]) -> Arc<Self> {
         let parse = |lists: &[&[&str]]| {
-            lists.iter().map(|l| l.iter().map(|a| a.parse().expect("address")).collect()).collect()
+            lists.iter().map(|list| list.iter().map(|address| address.parse().expect("address")).collect()).collect()
         };
         let table = entries.iter().map(|(name, lists)| ((*name).to_owned(), parse(lists)));
         Arc::new(Self(Mutex::new(table.collect())))
     }
 }
 
-impl Resolve for Names {
+impl Resolve for FakeResolver {
     fn resolve<'a>(
         &'a self,
         name: &'a str,
         _: Family,
     ) -> BoxFuture<'a, Result<Vec<IpAddr>, Failure>> {
         let mut table = self.0.lock().expect("the table");
-        let found = match table.get_mut(name) {
+        let result = match table.get_mut(name) {
             None => Err(Failure::target(Reason::DnsNxdomain, format!("{name} does not exist"))),
             Some(lists) if lists.len() > 1 => Ok(lists.remove(0)),
             Some(lists) => Ok(lists[0].clone()),
         };
-        Box::pin(std::future::ready(found))
+        Box::pin(std::future::ready(result))
     }
 }
 
-pub(crate) fn egress(allow: &[&str]) -> EgressPolicy {
+pub(crate) fn egress_policy(allow: &[&str]) -> EgressPolicy {
     EgressPolicy { allow: allow.iter().map(|text| text.parse().expect("a network")).collect() }
 }
 
 /// Returns a context that allows loopback addresses and fails every DNS lookup.
-pub(crate) fn context() -> ProbeContext {
-    context_with(ProbeSettings { resolver: Some(Names::of(&[])), ..loopback() })
+pub(crate) fn test_context() -> ProbeContext {
+    context_with(ProbeSettings { resolver: Some(FakeResolver::from_entries(&[])), ..loopback_settings() })
 }
 
-pub(crate) fn loopback() -> ProbeSettings {
+pub(crate) fn loopback_settings() -> ProbeSettings {
     ProbeSettings {
-        egress: egress(&["127.0.0.0/8", "::1"]),
+        egress: egress_policy(&["127.0.0.0/8", "::1"]),
         version: "1.2.3".to_owned(),
         ..ProbeSettings::default()
     }
@@ -177,9 +177,9 @@ pub(crate) fn check_id() -> CheckId<'static> {
 }
 
 /// Builds a monitor for `target`, with the top-level fields in `overrides` replacing the defaults.
-pub(crate) fn monitor(target: &str, more: Value) -> MonitorSpec {
+pub(crate) fn monitor(target: &str, overrides: Value) -> MonitorSpec {
     let mut spec = json!({ "name": "shop", "target": target, "timeout": "5s" });
-    for (key, value) in more.as_object().expect("an object") {
+    for (key, value) in overrides.as_object().expect("an object") {
         spec[key] = value.clone();
     }
     let bytes = serde_json::to_vec(&spec).expect("JSON");
@@ -187,24 +187,24 @@ pub(crate) fn monitor(target: &str, more: Value) -> MonitorSpec {
 }
 
 /// Checks `target` once, with loopback allowed.
-pub(crate) async fn check(target: &str, more: Value) -> Observation {
-    probe::run(&context(), &monitor(target, more), &check_id()).await
+pub(crate) async fn check(target: &str, overrides: Value) -> Observation {
+    probe::run(&test_context(), &monitor(target, overrides), &check_id()).await
 }
 
 /// Asserts a check's outcome and reason, printing the whole observation on a mismatch.
 #[track_caller]
-pub(crate) fn ended(seen: &Observation, outcome: Outcome, reason: Option<Reason>) {
-    assert_eq!((seen.outcome, seen.reason), (outcome, reason), "{seen:?}");
-    assert!(seen.message.len() <= 512, "{seen:?}");
-    assert_eq!(seen.message.is_empty(), outcome == Outcome::Ok, "{seen:?}");
+pub(crate) fn assert_outcome(observation: &Observation, outcome: Outcome, reason: Option<Reason>) {
+    assert_eq!((observation.outcome, observation.reason), (outcome, reason), "{observation:?}");
+    assert!(observation.message.len() <= 512, "{observation:?}");
+    assert_eq!(observation.message.is_empty(), outcome == Outcome::Ok, "{observation:?}");
 }
 
 #[track_caller]
-pub(crate) fn failed(seen: &Observation, reason: Reason) {
-    ended(seen, Outcome::Fail, Some(reason));
+pub(crate) fn assert_failed(observation: &Observation, reason: Reason) {
+    assert_outcome(observation, Outcome::Fail, Some(reason));
 }
 
 /// Returns the public root CAs plus the certificates in `pem`.
-pub(crate) fn trusted(pem: &[u8]) -> Roots {
+pub(crate) fn roots_with_pem(pem: &[u8]) -> Roots {
     Roots::default().with_pem(pem).expect("certificates")
 }

@@ -1,6 +1,6 @@
 //! Tests AWS Signature Version 4 signing against curl's implementation.
 
-use crate::support::serving::{Server, check, ended, header, ok};
+use crate::support::serving::{Server, check, assert_outcome, header, ok_response};
 use hyperverge_protocol::monitor::AwsSigv4;
 use hyperverge_protocol::outcome::Outcome;
 use hyperverge_protocol::{date, sigv4};
@@ -8,12 +8,12 @@ use serde_json::json;
 use std::sync::{Arc, Mutex};
 
 #[tokio::test]
-async fn signature_equals_that_of_curl() {
-    let heard = Arc::new(Mutex::new(Vec::new()));
-    let log = Arc::clone(&heard);
-    let server = Server::answering(move |request| {
+async fn sigv4_signature_matches_curl() {
+    let requests = Arc::new(Mutex::new(Vec::new()));
+    let log = Arc::clone(&requests);
+    let server = Server::with_handler(move |request| {
         log.lock().unwrap().push(request.to_owned());
-        ok("")
+        ok_response("")
     })
     .await;
 
@@ -40,29 +40,29 @@ async fn signature_equals_that_of_curl() {
     );
 
     let http = json!({ "method": "POST", "body": body, "headers": { "Content-Type": "application/json" }, "auth": { "aws_sigv4": keys } });
-    ended(&check(&url, json!({ "http": http })).await, Outcome::Ok, None);
+    assert_outcome(&check(&url, json!({ "http": http })).await, Outcome::Ok, None);
 
     // The two requests may have different timestamps, so recompute the signature for each instead
     // of comparing them directly.
     let (keys, url): (AwsSigv4, url::Url) =
         (serde_json::from_value(keys).unwrap(), url.parse().unwrap());
-    let heard = heard.lock().unwrap();
-    assert_eq!(heard.len(), 2);
-    for request in heard.iter() {
-        let t = header(request, "x-amz-date").unwrap();
-        let at = date::parse_rfc3339(&format!(
+    let requests = requests.lock().unwrap();
+    assert_eq!(requests.len(), 2);
+    for request in requests.iter() {
+        let amz_date = header(request, "x-amz-date").unwrap();
+        let signed_at = date::parse_rfc3339(&format!(
             "{}-{}-{}:{}:{}",
-            &t[..4],
-            &t[4..6],
-            &t[6..11],
-            &t[11..13],
-            &t[13..]
+            &amz_date[..4],
+            &amz_date[4..6],
+            &amz_date[6..11],
+            &amz_date[11..13],
+            &amz_date[13..]
         ));
         let headers = vec![("content-type", "application/json")];
         let signed = sigv4::sign(
             &keys,
             &sigv4::Request { method: "POST", url: &url, headers, body: body.as_bytes() },
-            at.unwrap(),
+            signed_at.unwrap(),
         );
         assert_eq!(
             header(request, "authorization").as_ref(),

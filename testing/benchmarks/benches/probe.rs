@@ -16,7 +16,7 @@ use criterion::{BenchmarkId, Criterion, Throughput};
 use futures_util::future::join_all;
 use http_body_util::{BodyExt, Empty};
 use hyper_util::rt::TokioIo;
-use hyperverge_agent::probe::{CheckId, Prepared, ProbeContext, ProbeSettings};
+use hyperverge_agent::probe::{CheckId, PreparedMonitor, ProbeContext, ProbeSettings};
 use hyperverge_protocol::monitor::MonitorSpec;
 use hyperverge_protocol::outcome::Outcome;
 use std::net::SocketAddr;
@@ -96,7 +96,7 @@ enum Way {
 struct Asker {
     runtime: Runtime,
     context: ProbeContext,
-    targets: Vec<(SocketAddr, Prepared)>,
+    targets: Vec<(SocketAddr, PreparedMonitor)>,
 }
 
 impl Asker {
@@ -108,7 +108,7 @@ impl Asker {
             let address = SocketAddr::from(([127, 0, 0, last], port));
             let spec = format!(r#"{{"name": "bench", "target": "http://{address}/health"}}"#);
             let spec = MonitorSpec::from_json(spec.as_bytes()).expect("a good monitor");
-            (address, Prepared::new(&context, &spec))
+            (address, PreparedMonitor::new(&context, &spec))
         });
         Self { runtime: runtime(), targets: targets.collect(), context }
     }

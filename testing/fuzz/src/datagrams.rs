@@ -70,11 +70,11 @@ fn ntp() -> Target {
 
 fn icmp() -> Target {
     let run = |input: &[u8]| {
-        let messages = [Some(input), packet::without_header(input)].into_iter().flatten();
+        let messages = [Some(input), packet::strip_ipv4_header(input)].into_iter().flatten();
         let read = messages
-            .flat_map(|it| [Version::V4, Version::V6].map(|version| packet::read(version, it)));
+            .flat_map(|it| [Version::V4, Version::V6].map(|version| packet::parse(version, it)));
         let texts = read.flatten().map(|message| match message {
-            Message::Fault(fault, _) => fault.to_string(),
+            Message::Error(fault, _) => fault.to_string(),
             Message::Reply(_) => String::new(),
         });
         !texts.collect::<Vec<_>>().is_empty()

@@ -8,7 +8,7 @@ use crate::Target;
 use futures_util::future::BoxFuture;
 use hyperverge_agent::probe::failure::Failure;
 use hyperverge_agent::probe::resolve::Resolve;
-use hyperverge_agent::probe::{CheckId, Prepared, ProbeContext, ProbeSettings};
+use hyperverge_agent::probe::{CheckId, PreparedMonitor, ProbeContext, ProbeSettings};
 use hyperverge_protocol::egress::EgressPolicy;
 use hyperverge_protocol::monitor::{Family, MonitorSpec};
 use hyperverge_protocol::outcome::{Outcome, Reason};
@@ -47,7 +47,7 @@ impl Resolve for NoNames {
 pub(crate) struct Checks {
     pub(crate) runtime: Runtime,
     context: ProbeContext,
-    monitors: Vec<Prepared>,
+    monitors: Vec<PreparedMonitor>,
 }
 
 impl Checks {
@@ -64,7 +64,7 @@ impl Checks {
             let mut monitor = monitor.clone();
             monitor["name"] = json!("fuzz");
             let text = monitor.to_string().replace("SERVER", &server.to_string());
-            Prepared::new(&context, &MonitorSpec::from_json(text.as_bytes()).expect("a monitor"))
+            PreparedMonitor::new(&context, &MonitorSpec::from_json(text.as_bytes()).expect("a monitor"))
         };
         Self { runtime, monitors: monitors.iter().map(prepare).collect(), context }
     }

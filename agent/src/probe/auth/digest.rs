@@ -8,17 +8,17 @@ use hyperverge_protocol::sigv4::Request;
 use url::Position;
 
 /// Computes the `Authorization` header for the `WWW-Authenticate` values in `challenges`.
-pub(super) fn answer(
+pub(super) fn respond(
     login: &Basic,
     challenges: &str,
     request: &Request<'_>,
 ) -> Option<HeaderValue> {
-    let answer = PasswordClient::try_from(challenges).ok()?.respond(&PasswordParams {
+    let response = PasswordClient::try_from(challenges).ok()?.respond(&PasswordParams {
         username: &login.username,
         password: &login.password,
         uri: &request.url[Position::BeforePath..Position::AfterQuery],
         method: request.method,
         body: Some(request.body),
     });
-    super::secret(answer.ok()?)
+    super::sensitive_header(response.ok()?)
 }

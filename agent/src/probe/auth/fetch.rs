@@ -2,7 +2,7 @@
 
 use crate::probe::deadline::timed;
 use crate::probe::failure::Failure;
-use crate::probe::http::{HttpProbe, Session, request_to};
+use crate::probe::http::{HttpProbe, Session, derive_request_spec};
 use crate::probe::{CheckId, Probe, ProbeContext};
 use ::http::HeaderValue;
 use futures_util::future::BoxFuture;
@@ -18,11 +18,11 @@ use url::form_urlencoded::{Serializer, byte_serialize};
 
 const TIMEOUT: Span = Span::from_secs(8);
 /// Maximum length of an OAuth error code, such as `invalid_client`, to include in a message.
-const ERROR_BYTES: usize = 40;
+const MAX_ERROR_CODE_BYTES: usize = 40;
 
 /// A prepared token request for one client authentication method.
 #[derive(Debug)]
-struct Call {
+struct TokenRequest {
     probe: HttpProbe,
     /// A fallback that uses the public roots, because the monitor's `tls.ca` may only cover its
     /// target.
@@ -31,26 +31,26 @@ struct Call {
 
 #[derive(Debug)]
 pub(super) struct TokenServer {
-    pub(super) shown: String,
+    pub(super) display_name: String,
     /// One request with the credentials in a header, and one with them in the body. Servers differ
     /// in which they accept.
-    calls: [Call; 2],
+    requests: [TokenRequest; 2],
     /// Index of the request that last succeeded.
     preferred: AtomicUsize,
 }
 
 /// An OAuth error response (RFC 6749, section 5.2).
 #[derive(Deserialize)]
-struct ErrorAnswer {
+struct ErrorResponse {
     error: String,
 }
 
 /// Builds an `unsupported` failure, because a token server error doesn't mean that the target is
 /// down.
-pub(super) fn unavailable(shown: &str, why: impl Into<FailureMessage>) -> Failure {
+pub(super) fn token_server_failure(server: &str, reason: impl Into<FailureMessage>) -> Failure {
     Failure::unsupported(
         Reason::TokenServer,
-        why.into().with_context(Context::TokenRequest { server: shown.to_owned() }),
+        reason.into().with_context(Context::TokenRequest { server: server.to_owned() }),
     )
 }
 
@@ -62,16 +62,16 @@ impl TokenServer {
         spec: &MonitorSpec,
         client: &Oauth2,
     ) -> Result<([u8; 32], Self), Failure> {
-        let [in_header, in_body] = [false, true].map(|in_body| request(spec, client, in_body));
+        let [in_header, in_body] = [false, true].map(|in_body| token_request_spec(spec, client, in_body));
         let key = Sha256::digest(serde_json::to_vec(&in_body).unwrap_or_default()).into();
-        let prepare = |mut call: MonitorSpec| {
-            let probe = HttpProbe::prepare(context, &call)?;
-            let public = call.tls.ca.take().map(|_| HttpProbe::prepare(context, &call));
-            Ok::<_, Failure>(Call { probe, with_public_roots: public.transpose()? })
+        let prepare = |mut request_spec: MonitorSpec| {
+            let probe = HttpProbe::prepare(context, &request_spec)?;
+            let fallback = request_spec.tls.ca.take().map(|_| HttpProbe::prepare(context, &request_spec));
+            Ok::<_, Failure>(TokenRequest { probe, with_public_roots: fallback.transpose()? })
         };
-        let calls = [prepare(in_header)?, prepare(in_body)?];
-        let shown = spec.token_server().unwrap_or_default();
-        Ok((key, Self { shown, calls, preferred: 0.into() }))
+        let requests = [prepare(in_header)?, prepare(in_body)?];
+        let display_name = spec.token_server().unwrap_or_default();
+        Ok((key, Self { display_name, requests, preferred: 0.into() }))
     }
 
     /// Fetches a token, returning the `Authorization` value and its lifetime in milliseconds.
@@ -82,35 +82,35 @@ impl TokenServer {
         context: &'a ProbeContext,
     ) -> BoxFuture<'a, Result<(HeaderValue, i64), Failure>> {
         Box::pin(async move {
-            let first = self.preferred.load(Relaxed);
-            let mut answer = self.ask(context, &self.calls[first]).await?;
+            let preferred = self.preferred.load(Relaxed);
+            let mut response = self.send_request(context, &self.requests[preferred]).await?;
             // Some servers reject credentials with HTTP 200 and an `error` field.
-            if matches!(answer.0, 400 | 401 | 403)
-                || error_word(&answer.1).is_some() && answer.0 == 200
+            if matches!(response.0, 400 | 401 | 403)
+                || parse_error_code(&response.1).is_some() && response.0 == 200
             {
-                let second = self.ask(context, &self.calls[1 - first]).await?;
-                if read(second.0, &second.1).is_ok() {
-                    self.preferred.store(1 - first, Relaxed);
-                    answer = second;
+                let retry = self.send_request(context, &self.requests[1 - preferred]).await?;
+                if parse_token_response(retry.0, &retry.1).is_ok() {
+                    self.preferred.store(1 - preferred, Relaxed);
+                    response = retry;
                 }
             }
-            read(answer.0, &answer.1).map_err(|why| unavailable(&self.shown, why))
+            parse_token_response(response.0, &response.1).map_err(|reason| token_server_failure(&self.display_name, reason))
         })
     }
 
-    async fn ask(&self, context: &ProbeContext, call: &Call) -> Result<(u16, Vec<u8>), Failure> {
-        let mut answer = send(context, &call.probe).await;
-        let is_foreign = |it: &Failure| {
-            matches!(it.reason, Reason::TlsUnknownIssuer | Reason::TlsIncompleteChain)
+    async fn send_request(&self, context: &ProbeContext, token_request: &TokenRequest) -> Result<(u16, Vec<u8>), Failure> {
+        let mut response = send(context, &token_request.probe).await;
+        let is_untrusted_issuer = |failure: &Failure| {
+            matches!(failure.reason, Reason::TlsUnknownIssuer | Reason::TlsIncompleteChain)
         };
-        if let Some(probe) = &call.with_public_roots
-            && answer.as_ref().is_err_and(is_foreign)
+        if let Some(probe) = &token_request.with_public_roots
+            && response.as_ref().is_err_and(is_untrusted_issuer)
         {
-            answer = send(context, probe).await.or(answer);
+            response = send(context, probe).await.or(response);
         }
-        answer.map_err(|failure| match failure.outcome {
-            Outcome::Fail | Outcome::Degraded => unavailable(&self.shown, failure.into_message()),
-            _ => failure.named(&format!("the token server {}: ", self.shown)),
+        response.map_err(|failure| match failure.outcome {
+            Outcome::Fail | Outcome::Degraded => token_server_failure(&self.display_name, failure.into_message()),
+            _ => failure.with_prefix(&format!("the token server {}: ", self.display_name)),
         })
     }
 }
@@ -118,39 +118,39 @@ impl TokenServer {
 /// Sends a token request, and returns the response status and body.
 async fn send(context: &ProbeContext, probe: &HttpProbe) -> Result<(u16, Vec<u8>), Failure> {
     let (check, mut session) =
-        (CheckId { monitor_name: "", region: "", slot: 0, trace: None }, Session::keeping_answer());
-    let ended = timed!(TIMEOUT, |deadline, seen| {
-        probe.ask(context, &check, None, &mut session, &mut deadline, &mut seen).await
+        (CheckId { monitor_name: "", region: "", slot: 0, trace: None }, Session::with_response_capture());
+    let output = timed!(TIMEOUT, |deadline, observation| {
+        probe.send(context, &check, None, &mut session, &mut deadline, &mut observation).await
     });
-    ended.judged.map(|()| (ended.seen.status.unwrap_or_default(), session.take_answer().body))
+    output.judged.map(|()| (output.seen.status.unwrap_or_default(), session.take_response().body))
 }
 
 /// Parses a token response. Errors never quote the body, which may echo the client secret.
-fn read(status: u16, body: &[u8]) -> Result<(HeaderValue, i64), String> {
-    let error_suffix = || error_word(body).map(|code| format!(" ({code})")).unwrap_or_default();
+fn parse_token_response(status: u16, body: &[u8]) -> Result<(HeaderValue, i64), String> {
+    let error_suffix = || parse_error_code(body).map(|code| format!(" ({code})")).unwrap_or_default();
     if status / 100 != 2 {
         return Err(format!("it answers {status}{}", error_suffix()));
     }
-    let answer =
-        serde_json::from_slice::<TokenResponse>(body).ok().filter(|it| !it.access_token.is_empty());
-    let answer = answer.ok_or_else(|| {
+    let response =
+        serde_json::from_slice::<TokenResponse>(body).ok().filter(|token| !token.access_token.is_empty());
+    let response = response.ok_or_else(|| {
         format!("its answer is not JSON with an `access_token`{}", error_suffix())
     })?;
-    let value = super::secret(format!("Bearer {}", answer.access_token));
-    Ok((value.ok_or("its token does not fit into a header")?, answer.lifetime_ms()))
+    let value = super::sensitive_header(format!("Bearer {}", response.access_token));
+    Ok((value.ok_or("its token does not fit into a header")?, response.lifetime_ms()))
 }
 
-fn error_word(body: &[u8]) -> Option<String> {
-    let ErrorAnswer { error } = serde_json::from_slice(body).ok()?;
-    let is_word = error.bytes().all(|b| b.is_ascii_lowercase() || b == b'_');
-    (is_word && (1..=ERROR_BYTES).contains(&error.len())).then_some(error)
+fn parse_error_code(body: &[u8]) -> Option<String> {
+    let ErrorResponse { error } = serde_json::from_slice(body).ok()?;
+    let is_identifier = error.bytes().all(|b| b.is_ascii_lowercase() || b == b'_');
+    (is_identifier && (1..=MAX_ERROR_CODE_BYTES).contains(&error.len())).then_some(error)
 }
 
-fn request(spec: &MonitorSpec, client: &Oauth2, in_body: bool) -> MonitorSpec {
-    let mut call = request_to(spec, &client.token_url);
+fn token_request_spec(spec: &MonitorSpec, client: &Oauth2, in_body: bool) -> MonitorSpec {
+    let mut request_spec = derive_request_spec(spec, &client.token_url);
     // Offer the client certificate for certificate-bound tokens (RFC 8705). It is only sent if the
     // server requests it.
-    (call.tls.certificate, call.tls.key) = (spec.tls.certificate.clone(), spec.tls.key.clone());
+    (request_spec.tls.certificate, request_spec.tls.key) = (spec.tls.certificate.clone(), spec.tls.key.clone());
 
     let scope = client.scopes.join(" ");
     let mut pairs = vec![("grant_type", "client_credentials")];
@@ -163,19 +163,19 @@ fn request(spec: &MonitorSpec, client: &Oauth2, in_body: bool) -> MonitorSpec {
 
     // Credentials must be form-encoded before use in Basic authentication (RFC 6749, section
     // 2.3.1).
-    let encoded = |text: &str| byte_serialize(text.as_bytes()).collect();
+    let form_encode = |text: &str| byte_serialize(text.as_bytes()).collect();
     let login =
-        Basic { username: encoded(&client.client_id), password: encoded(&client.client_secret) };
+        Basic { username: form_encode(&client.client_id), password: form_encode(&client.client_secret) };
     let headers =
         [("accept", "application/json"), ("content-type", "application/x-www-form-urlencoded")];
 
-    let http = &mut call.http;
+    let http = &mut request_spec.http;
     (http.method, http.redirects, http.identify) = (Method::Post, 0, false);
     http.auth = (!in_body).then_some(Auth::Basic(login));
     http.headers = headers.map(|(name, value)| (name.to_owned(), value.to_owned())).into();
     http.body = Some(Serializer::new(String::new()).extend_pairs(pairs).finish());
-    call.expect.status = vec![StatusRange { first: 200, last: 599 }];
-    call
+    request_spec.expect.status = vec![StatusRange { first: 200, last: 599 }];
+    request_spec
 }
 
 #[cfg(test)]
@@ -183,13 +183,13 @@ mod tests {
     use super::*;
 
     #[test]
-    fn token_server_of_another_host_gets_the_certificate_but_no_pin() {
+    fn token_request_to_other_host_keeps_certificate_but_not_pins() {
         let mut spec = MonitorSpec::http("a", "https://api.example/");
         (spec.tls.certificate, spec.tls.key) = (Some("chain".into()), Some("key".into()));
         spec.tls.pins = vec!["00".repeat(32)];
         let client =
             r#"{"token_url":"https://login.example/","client_id":"a","client_secret":"b"}"#;
-        let tls = request(&spec, &serde_json::from_str(client).expect("a client"), false).tls;
+        let tls = token_request_spec(&spec, &serde_json::from_str(client).expect("a client"), false).tls;
         assert_eq!(
             (tls.certificate, tls.key, tls.pins),
             (spec.tls.certificate, spec.tls.key, vec![])

@@ -7,7 +7,7 @@ mod digest;
 mod fetch;
 mod tokens;
 
-pub(super) use tokens::Tokens;
+pub(super) use tokens::TokenCache;
 
 use super::ProbeContext;
 use super::deadline::Deadline;
@@ -42,29 +42,29 @@ impl Credentials {
 
     /// Starts authentication for one check, waiting for a token if needed. The wait is excluded
     /// from the check's timing.
-    pub(super) async fn login(
+    pub(super) async fn start_session(
         &self,
         context: &ProbeContext,
         deadline: &mut Deadline<'_>,
-    ) -> Result<Login<'_>, Failure> {
+    ) -> Result<AuthSession<'_>, Failure> {
         let token = match self {
             Self::Token(client) => Some(client.token(context, deadline).await?),
             Self::Computed(_) => None,
         };
-        Ok(Login { credentials: self, token, refused: None })
+        Ok(AuthSession { credentials: self, token, rejected_token: None })
     }
 }
 
 /// The authentication state of a single check.
 #[derive(Debug)]
-pub(super) struct Login<'a> {
+pub(super) struct AuthSession<'a> {
     credentials: &'a Credentials,
     token: Option<HeaderValue>,
     /// The token that was rejected and replaced during this check.
-    refused: Option<HeaderValue>,
+    rejected_token: Option<HeaderValue>,
 }
 
-impl Login<'_> {
+impl AuthSession<'_> {
     /// Returns the authentication headers. `request` is only called if a signature is needed.
     pub(super) fn headers<'r>(
         &self,
@@ -75,67 +75,67 @@ impl Login<'_> {
             return self
                 .token
                 .iter()
-                .map(|it| (::http::header::AUTHORIZATION, it.clone()))
+                .map(|token| (::http::header::AUTHORIZATION, token.clone()))
                 .collect();
         };
         let signed = sigv4::sign(keys, &request(), context.0.time.unix_ms()).into_iter();
         signed
-            .filter_map(|(name, value)| Some((HeaderName::from_static(name), secret(value)?)))
+            .filter_map(|(name, value)| Some((HeaderName::from_static(name), sensitive_header(value)?)))
             .collect()
     }
 
     /// Computes the response to a digest authentication challenge.
-    pub(super) fn answer(&self, challenges: &str, request: &Request<'_>) -> Option<HeaderValue> {
+    pub(super) fn digest_response(&self, challenges: &str, request: &Request<'_>) -> Option<HeaderValue> {
         let Credentials::Computed(Auth::Digest(login)) = self.credentials else { return None };
-        digest::answer(login, challenges, request)
+        digest::respond(login, challenges, request)
     }
 
     /// Tries to replace a rejected token, at most once per check. Returns `true` if the request
     /// should be retried.
-    pub(super) async fn renew(
+    pub(super) async fn refresh_token(
         &mut self,
         context: &ProbeContext,
         deadline: &mut Deadline<'_>,
     ) -> Result<bool, Failure> {
-        let (Credentials::Token(client), Some(sent), None) =
-            (self.credentials, &self.token, &self.refused)
+        let (Credentials::Token(client), Some(sent_token), None) =
+            (self.credentials, &self.token, &self.rejected_token)
         else {
             return Ok(false);
         };
-        let Some(new) = client.replace(context, sent, deadline).await? else { return Ok(false) };
-        self.refused = self.token.replace(new);
+        let Some(new_token) = client.replace(context, sent_token, deadline).await? else { return Ok(false) };
+        self.rejected_token = self.token.replace(new_token);
         Ok(true)
     }
 
     /// Records that the target accepted the credentials.
-    pub(super) fn accept(&self) {
-        if let (Credentials::Token(client), Some(sent)) = (self.credentials, &self.token) {
-            client.accept(sent);
+    pub(super) fn mark_accepted(&self) {
+        if let (Credentials::Token(client), Some(sent_token)) = (self.credentials, &self.token) {
+            client.mark_accepted(sent_token);
         }
     }
 
     /// Returns the tokens used by this check, so that they can be redacted.
     pub(super) fn into_tokens(self) -> impl Iterator<Item = String> + use<> {
-        let text = |value: HeaderValue| Some(value.to_str().ok()?.split_once(' ')?.1.to_owned());
-        self.token.into_iter().chain(self.refused).filter_map(text)
+        let strip_scheme = |value: HeaderValue| Some(value.to_str().ok()?.split_once(' ')?.1.to_owned());
+        self.token.into_iter().chain(self.rejected_token).filter_map(strip_scheme)
     }
 }
 
 /// Returns the `Authorization` header value if it is the same for every request.
-pub(super) fn fixed(auth: &Auth) -> Option<HeaderValue> {
+pub(super) fn static_header(auth: &Auth) -> Option<HeaderValue> {
     match auth {
-        Auth::Basic(pair) => basic(&pair.username, &pair.password),
-        Auth::Bearer(token) => secret(format!("Bearer {token}")),
+        Auth::Basic(pair) => basic_header(&pair.username, &pair.password),
+        Auth::Bearer(token) => sensitive_header(format!("Bearer {token}")),
         Auth::Digest(_) | Auth::Oauth2(_) | Auth::AwsSigv4(_) => None,
     }
 }
 
 /// Builds a header value for Basic authentication (RFC 7617).
-fn basic(user: &str, password: &str) -> Option<HeaderValue> {
-    secret(format!("Basic {}", BASE64_STANDARD.encode(format!("{user}:{password}"))))
+fn basic_header(user: &str, password: &str) -> Option<HeaderValue> {
+    sensitive_header(format!("Basic {}", BASE64_STANDARD.encode(format!("{user}:{password}"))))
 }
 
-fn secret(text: String) -> Option<HeaderValue> {
+fn sensitive_header(text: String) -> Option<HeaderValue> {
     let mut value = HeaderValue::try_from(text).ok()?;
     value.set_sensitive(true);
     Some(value)

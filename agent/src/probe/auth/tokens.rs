@@ -3,7 +3,7 @@
 //! `hyperverge_agent_core::token` decides when to refresh. Each fetch runs in its own task, so it
 //! can outlive the check that started it.
 
-use super::fetch::{TokenServer, unavailable};
+use super::fetch::{TokenServer, token_server_failure};
 use crate::clock;
 use crate::probe::ProbeContext;
 use crate::probe::deadline::Deadline;
@@ -18,7 +18,7 @@ use tokio::sync::watch;
 
 /// OAuth clients, keyed by a hash of their token request.
 #[derive(Debug, Default)]
-pub(in crate::probe) struct Tokens(Mutex<BTreeMap<[u8; 32], Arc<Client>>>);
+pub(in crate::probe) struct TokenCache(Mutex<BTreeMap<[u8; 32], Arc<Client>>>);
 
 #[derive(Debug)]
 struct Client {
@@ -32,7 +32,7 @@ pub(in crate::probe) struct TokenClient {
     client: Arc<Client>,
     /// Whether this monitor's target is rejecting tokens. Prevents it from forcing a refresh of the
     /// shared token on every check.
-    is_refused: AtomicBool,
+    is_rejected: AtomicBool,
 }
 
 impl TokenClient {
@@ -42,17 +42,17 @@ impl TokenClient {
         oauth2: &Oauth2,
     ) -> Result<Self, Failure> {
         let (key, server) = TokenServer::new(context, spec, oauth2)?;
-        let mut all = context.0.tokens.0.lock().unwrap_or_else(PoisonError::into_inner);
-        if !all.contains_key(&key) {
+        let mut clients = context.0.tokens.0.lock().unwrap_or_else(PoisonError::into_inner);
+        if !clients.contains_key(&key) {
             // Keep unused clients that still have a valid token, because editing a monitor
             // recreates its handle.
-            let has_token = |it: &Client| it.state.borrow().token(clock::boot_ms()).is_some();
-            all.retain(|_, client| Arc::strong_count(client) > 1 || has_token(client));
+            let has_token = |client: &Client| client.state.borrow().token(clock::boot_ms()).is_some();
+            clients.retain(|_, client| Arc::strong_count(client) > 1 || has_token(client));
         }
-        let new = || Arc::new(Client { server, state: watch::Sender::default() });
+        let new_client = || Arc::new(Client { server, state: watch::Sender::default() });
         Ok(Self {
-            client: Arc::clone(all.entry(key).or_insert_with(new)),
-            is_refused: false.into(),
+            client: Arc::clone(clients.entry(key).or_insert_with(new_client)),
+            is_rejected: false.into(),
         })
     }
 
@@ -62,10 +62,10 @@ impl TokenClient {
         context: &ProbeContext,
         deadline: &mut Deadline<'_>,
     ) -> Result<HeaderValue, Failure> {
-        match self.kept(context) {
+        match self.cached_token(context) {
             Some(token) => Ok(token),
             // Box this future, since most checks don't have to wait.
-            None => Box::pin(self.fetched(deadline)).await,
+            None => Box::pin(self.wait_for_token(deadline)).await,
         }
     }
 
@@ -73,54 +73,54 @@ impl TokenClient {
     pub(super) async fn replace(
         &self,
         context: &ProbeContext,
-        sent: &HeaderValue,
+        sent_token: &HeaderValue,
         deadline: &mut Deadline<'_>,
     ) -> Result<Option<HeaderValue>, Failure> {
-        let is_first = !self.is_refused.swap(true, Relaxed);
-        self.change(|state| match is_first {
-            true => _ = state.handle_rejection(sent, clock::boot_ms()),
-            false => state.handle_repeated_rejection(sent, clock::boot_ms()),
+        let is_first_rejection = !self.is_rejected.swap(true, Relaxed);
+        self.update_state(|state| match is_first_rejection {
+            true => _ = state.handle_rejection(sent_token, clock::boot_ms()),
+            false => state.handle_repeated_rejection(sent_token, clock::boot_ms()),
         });
-        if let Some(other) = self.kept(context).filter(|token| token != sent) {
+        if let Some(other) = self.cached_token(context).filter(|token| token != sent_token) {
             return Ok(Some(other));
         }
 
-        let token = Box::pin(self.fetched(deadline)).await?;
+        let token = Box::pin(self.wait_for_token(deadline)).await?;
         let state = self.client.state.borrow();
         match state.error() {
             // Report the fetch error rather than blame the target, which might have accepted a new
             // token.
-            Some(failure) if token == sent => Err(failure.clone()),
-            _ => Ok(Some(token).filter(|token| token != sent)),
+            Some(failure) if token == sent_token => Err(failure.clone()),
+            _ => Ok(Some(token).filter(|token| token != sent_token)),
         }
     }
 
     /// Records that the target accepted `sent_token`.
-    pub(super) fn accept(&self, sent: &HeaderValue) {
-        if self.is_refused.swap(false, Relaxed) {
-            self.change(TokenState::handle_recovery);
+    pub(super) fn mark_accepted(&self, sent_token: &HeaderValue) {
+        if self.is_rejected.swap(false, Relaxed) {
+            self.update_state(TokenState::handle_recovery);
         }
-        self.change(|state| state.handle_acceptance(sent));
+        self.update_state(|state| state.handle_acceptance(sent_token));
     }
 
     /// Updates the token state without waking tasks that are waiting for a fetch.
-    fn change<T: Default>(
+    fn update_state<T: Default>(
         &self,
-        change: impl FnOnce(&mut TokenState<HeaderValue, Failure>) -> T,
+        update: impl FnOnce(&mut TokenState<HeaderValue, Failure>) -> T,
     ) -> T {
         let mut result = T::default();
         self.client.state.send_if_modified(|state| {
-            result = change(state);
+            result = update(state);
             false
         });
         result
     }
 
     /// Returns the cached token, and starts a background refresh if one is due.
-    fn kept(&self, context: &ProbeContext) -> Option<HeaderValue> {
+    fn cached_token(&self, context: &ProbeContext) -> Option<HeaderValue> {
         let now = clock::boot_ms();
         let (is_due, token) =
-            self.change(|state| (state.try_start_fetch(now), state.token(now).cloned()));
+            self.update_state(|state| (state.try_start_fetch(now), state.token(now).cloned()));
         if is_due {
             let (client, context) = (Arc::clone(&self.client), context.clone());
             tokio::spawn(async move {
@@ -132,13 +132,13 @@ impl TokenClient {
     }
 
     /// Waits for the fetch in progress, and returns the resulting token.
-    async fn fetched(&self, deadline: &mut Deadline<'_>) -> Result<HeaderValue, Failure> {
+    async fn wait_for_token(&self, deadline: &mut Deadline<'_>) -> Result<HeaderValue, Failure> {
         let mut changes = self.client.state.subscribe();
-        deadline.aside(async { drop(changes.wait_for(|state| !state.is_fetching()).await) }).await;
+        deadline.run_untimed(async { drop(changes.wait_for(|state| !state.is_fetching()).await) }).await;
         let state = self.client.state.borrow();
         state.token(clock::boot_ms()).cloned().ok_or_else(|| {
-            let late = || unavailable(&self.client.server.shown, "it does not answer in time");
-            state.error().cloned().unwrap_or_else(late)
+            let timed_out = || token_server_failure(&self.client.server.display_name, "it does not answer in time");
+            state.error().cloned().unwrap_or_else(timed_out)
         })
     }
 }

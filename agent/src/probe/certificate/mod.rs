@@ -5,7 +5,7 @@
 
 use super::failure::Failure;
 use super::tcp::Session;
-use super::{CheckId, Ended, Probe, ProbeContext};
+use super::{CheckId, ProbeOutput, Probe, ProbeContext};
 use hyperverge_protocol::monitor::MonitorSpec;
 
 /// The probe for `kind: tls` monitors.
@@ -14,11 +14,11 @@ pub struct TlsProbe(Session);
 
 impl Probe for TlsProbe {
     fn prepare(context: &ProbeContext, spec: &MonitorSpec) -> Result<Self, Failure> {
-        let from_the_start = spec.tls.starttls.is_none();
-        Session::new(context, spec, from_the_start, &[]).map(Self)
+        let is_implicit_tls = spec.tls.starttls.is_none();
+        Session::new(context, spec, is_implicit_tls, &[]).map(Self)
     }
 
-    async fn run(&self, context: &ProbeContext, _check: &CheckId<'_>) -> Ended {
+    async fn run(&self, context: &ProbeContext, _check: &CheckId<'_>) -> ProbeOutput {
         self.0.run(context).await
     }
 }

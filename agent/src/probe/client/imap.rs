@@ -1,6 +1,6 @@
 //! The IMAP client (RFC 9051), for `kind: imap`.
 
-use super::{Client, Dialogue, has_greeted, line, refused, strange};
+use super::{Client, Dialogue, has_greeted, find_line, login_rejected, unexpected_response};
 use crate::probe::ProbeContext;
 use crate::probe::conversation::Conversation;
 use crate::probe::deadline::Deadline;
@@ -27,46 +27,46 @@ impl Client for Imap {
 }
 
 impl Dialogue for Imap {
-    const GOODBYE: &[u8] = b"z LOGOUT\r\n";
+    const QUIT_COMMAND: &[u8] = b"z LOGOUT\r\n";
 
-    async fn converse(
+    async fn exchange(
         &self,
-        talk: &mut Conversation<'_>,
+        conn: &mut Conversation<'_>,
         deadline: &mut Deadline<'_>,
         _: &mut Observation,
     ) -> Result<(), Failure> {
-        if !has_greeted(talk) {
-            let greeting = line(talk, deadline, |line| Some(line.to_owned())).await?;
+        if !has_greeted(conn) {
+            let greeting = find_line(conn, deadline, |line| Some(line.to_owned())).await?;
             if !greeting.starts_with("* OK") && !greeting.starts_with("* PREAUTH") {
-                return Err(strange(talk, &greeting));
+                return Err(unexpected_response(conn, &greeting));
             }
         }
 
-        let Some(proof) = &self.0 else {
-            talk.say(b"b NOOP\r\n", deadline).await?;
-            return tagged("b ", talk, deadline).await?.map_err(|words| strange(talk, &words));
+        let Some(credentials) = &self.0 else {
+            conn.send(b"b NOOP\r\n", deadline).await?;
+            return read_tagged_response("b ", conn, deadline).await?.map_err(|text| unexpected_response(conn, &text));
         };
 
-        talk.say(b"b AUTHENTICATE PLAIN\r\n", deadline).await?;
-        let go_on = |line: &str| match line.strip_prefix("b ") {
-            Some(words) => Some(Err(words.to_owned())),
+        conn.send(b"b AUTHENTICATE PLAIN\r\n", deadline).await?;
+        let parse_continuation = |line: &str| match line.strip_prefix("b ") {
+            Some(text) => Some(Err(text.to_owned())),
             None => line.starts_with('+').then_some(Ok(())),
         };
-        line(talk, deadline, go_on).await?.map_err(|words| refused(talk, &imap::LOGIN, &words))?;
-        talk.say(format!("{proof}\r\n").as_bytes(), deadline).await?;
-        tagged("b ", talk, deadline).await?.map_err(|words| refused(talk, &imap::LOGIN, &words))
+        find_line(conn, deadline, parse_continuation).await?.map_err(|text| login_rejected(conn, &imap::LOGIN, &text))?;
+        conn.send(format!("{credentials}\r\n").as_bytes(), deadline).await?;
+        read_tagged_response("b ", conn, deadline).await?.map_err(|text| login_rejected(conn, &imap::LOGIN, &text))
     }
 }
 
 /// Waits for a command's tagged response. The inner `Err` contains the server's error text.
-async fn tagged(
+async fn read_tagged_response(
     tag: &'static str,
-    talk: &mut Conversation<'_>,
+    conn: &mut Conversation<'_>,
     deadline: &mut Deadline<'_>,
 ) -> Result<Result<(), String>, Failure> {
-    let end = |line: &str| {
-        let words = line.strip_prefix(tag)?;
-        Some(if words.starts_with("OK") { Ok(()) } else { Err(words.to_owned()) })
+    let parse_status = |line: &str| {
+        let text = line.strip_prefix(tag)?;
+        Some(if text.starts_with("OK") { Ok(()) } else { Err(text.to_owned()) })
     };
-    line(talk, deadline, end).await
+    find_line(conn, deadline, parse_status).await
 }

@@ -27,8 +27,8 @@ pub use websocket::WebsocketProbe;
 use super::conversation::Conversation;
 use super::deadline::{Deadline, timed};
 use super::failure::Failure;
-use super::{CheckId, Ended, Probe, ProbeContext};
-use answer::{has_greeted, line, refused, strange, unsupported};
+use super::{CheckId, ProbeOutput, Probe, ProbeContext};
+use answer::{has_greeted, find_line, login_rejected, unexpected_response, unsupported};
 use hyperverge_protocol::monitor::{MonitorSpec, Security, StartTls};
 use hyperverge_protocol::outcome::Observation;
 use server::Server;
@@ -48,20 +48,20 @@ pub trait Client: Dialogue + Debug + Sized + Send + 'static {
 /// The exchange of messages on one connection.
 pub trait Dialogue: Sync {
     /// The message that ends the session. The server's response is ignored.
-    const GOODBYE: &[u8];
+    const QUIT_COMMAND: &[u8];
 
     /// Returns `true` if the client must send [`Self::QUIT_COMMAND`] before disconnecting.
-    fn has_to_leave(&self) -> bool {
+    fn needs_quit(&self) -> bool {
         true
     }
 
     /// Runs the exchange. If [`Client::STARTTLS`] was used, the server's greeting has already been
     /// read.
-    fn converse(
+    fn exchange(
         &self,
-        talk: &mut Conversation<'_>,
+        conn: &mut Conversation<'_>,
         deadline: &mut Deadline<'_>,
-        seen: &mut Observation,
+        observation: &mut Observation,
     ) -> impl Future<Output = Result<(), Failure>> + Send;
 }
 
@@ -80,9 +80,9 @@ impl<C: Client> Probe for ClientProbe<C> {
         Ok(Self { server, client: C::new(context, spec) })
     }
 
-    async fn run(&self, context: &ProbeContext, _check: &CheckId<'_>) -> Ended {
-        timed!(self.server.timeout, |deadline, seen| {
-            self.server.check(&self.client, context, &mut deadline, &mut seen).await
+    async fn run(&self, context: &ProbeContext, _check: &CheckId<'_>) -> ProbeOutput {
+        timed!(self.server.timeout, |deadline, observation| {
+            self.server.check(&self.client, context, &mut deadline, &mut observation).await
         })
     }
 }

@@ -1,10 +1,10 @@
 //! The MySQL and MariaDB client, for `kind: mysql`. Logs in and sends a ping.
 
-use super::{Client, Dialogue, refused, strange, unsupported};
+use super::{Client, Dialogue, login_rejected, unexpected_response, unsupported};
 use crate::probe::conversation::Conversation;
 use crate::probe::deadline::Deadline;
 use crate::probe::failure::Failure;
-use crate::probe::mysql::{ERROR, Greeting, HEAD_BYTES, Login, OK, Packet, QUIT, Step, packet};
+use crate::probe::mysql::{ERROR, Greeting, HEADER_BYTES, Login, OK, Packet, QUIT, LoginStep, encode_packet};
 use crate::probe::{ProbeContext, limits, starttls};
 use hyperverge_protocol::monitor::{LoginOptions, MonitorSpec, Security, StartTls};
 use hyperverge_protocol::outcome::Observation;
@@ -13,7 +13,7 @@ use hyperverge_protocol::probes::mysql;
 
 const PING: u8 = 0x0e;
 /// Error codes for a bad username, password or database, or for a login that requires TLS.
-const ABOUT_USER: [u16; 11] = [1044, 1045, 1049, 1130, 1524, 1698, 1820, 1862, 3118, 3159, 4151];
+const LOGIN_ERROR_CODES: [u16; 11] = [1044, 1045, 1049, 1130, 1524, 1698, 1820, 1862, 3118, 3159, 4151];
 
 /// A MySQL client, holding the monitor's login options.
 #[derive(Debug)]
@@ -29,84 +29,84 @@ impl Client for Mysql {
 }
 
 impl Dialogue for Mysql {
-    const GOODBYE: &[u8] = QUIT;
+    const QUIT_COMMAND: &[u8] = QUIT;
 
-    async fn converse(
+    async fn exchange(
         &self,
-        talk: &mut Conversation<'_>,
+        conn: &mut Conversation<'_>,
         deadline: &mut Deadline<'_>,
-        seen: &mut Observation,
+        observation: &mut Observation,
     ) -> Result<(), Failure> {
         // The greeting is always sent in plaintext, even if the connection is upgraded to TLS.
-        let mut at = 0;
-        let (_, heard) = next(talk, &mut at, deadline).await?;
-        let greeting = Greeting::read(&heard).ok_or_else(|| failed(talk, &heard))?;
+        let mut offset = 0;
+        let (_, payload) = read_packet(conn, &mut offset, deadline).await?;
+        let greeting = Greeting::parse(&payload).ok_or_else(|| server_error(conn, &payload))?;
         let version = FactValue::Text(greeting.version.clone());
-        seen.details_mut().facts.add(&mysql::VERSION, version);
+        observation.details_mut().facts.add(&mysql::VERSION, version);
 
         let Some(user) = &self.0.username else {
-            starttls::leave_greeted_mysql(talk, self.0.security != Security::None, deadline).await;
+            starttls::close_mysql_after_greeting(conn, self.0.security != Security::None, deadline).await;
             return Ok(());
         };
 
-        log_in(Login::of(user, &self.0, greeting), talk, &mut at, deadline).await?;
-        talk.say(&packet(0, &[PING]), deadline).await?;
-        let (_, answer) = next(talk, &mut at, deadline).await?;
-        if answer.first() == Some(&OK) { Ok(()) } else { Err(failed(talk, &answer)) }
+        log_in(Login::new(user, &self.0, greeting), conn, &mut offset, deadline).await?;
+        conn.send(&encode_packet(0, &[PING]), deadline).await?;
+        let (_, response) = read_packet(conn, &mut offset, deadline).await?;
+        if response.first() == Some(&OK) { Ok(()) } else { Err(server_error(conn, &response)) }
     }
 }
 
 async fn log_in(
     mut login: Login<'_>,
-    talk: &mut Conversation<'_>,
-    at: &mut usize,
+    conn: &mut Conversation<'_>,
+    offset: &mut usize,
     deadline: &mut Deadline<'_>,
 ) -> Result<(), Failure> {
-    talk.say(&login.begin(), deadline).await?;
+    conn.send(&login.handshake_response(), deadline).await?;
     loop {
-        let (number, answer) = next(talk, at, deadline).await?;
-        let reply = |content: &[u8]| packet(number.wrapping_add(1), content);
-        match login.take(&answer) {
-            Step::Send(content) => talk.say(&reply(&content), deadline).await?,
-            Step::Wait => {}
-            Step::LoggedIn => return Ok(()),
-            Step::Failed => return Err(failed(talk, &answer)),
-            Step::Unsupported(plugin) => {
+        let (sequence, response) = read_packet(conn, offset, deadline).await?;
+        let reply = |content: &[u8]| encode_packet(sequence.wrapping_add(1), content);
+        match login.handle_packet(&response) {
+            LoginStep::Send(content) => conn.send(&reply(&content), deadline).await?,
+            LoginStep::Wait => {}
+            LoginStep::LoggedIn => return Ok(()),
+            LoginStep::Failed => return Err(server_error(conn, &response)),
+            LoginStep::Unsupported(plugin) => {
                 // Finish the handshake, because the server counts aborted logins against this host.
-                starttls::say_goodbye(&reply(&[]), talk, deadline).await?;
-                return Err(unsupported(talk, &format!("a login with {plugin}")));
+                starttls::send_quit(&reply(&[]), conn, deadline).await?;
+                return Err(unsupported(conn, &format!("a login with {plugin}")));
             }
         }
     }
 }
 
 /// Reads the packet at `offset` in the received data, and returns its sequence number and payload.
-async fn next(
-    talk: &mut Conversation<'_>,
-    at: &mut usize,
+async fn read_packet(
+    conn: &mut Conversation<'_>,
+    offset: &mut usize,
     deadline: &mut Deadline<'_>,
 ) -> Result<(u8, Vec<u8>), Failure> {
     loop {
-        let rest = &talk.heard()[*at..];
-        if Packet::length(rest).is_some_and(|length| length > limits::LINE_BYTES) {
-            return Err(strange(talk, ""));
+        let rest = &conn.received()[*offset..];
+        if Packet::payload_len(rest).is_some_and(|length| length > limits::MAX_LINE_BYTES) {
+            return Err(unexpected_response(conn, ""));
         }
-        if let Some(Packet { number, content }) = Packet::read(rest) {
-            *at += HEAD_BYTES + content.len();
-            return Ok((number, content.to_vec()));
+        if let Some(Packet { sequence_id, payload }) = Packet::parse(rest) {
+            *offset += HEADER_BYTES + payload.len();
+            return Ok((sequence_id, payload.to_vec()));
         }
-        talk.hear(deadline).await?;
+        conn.recv(deadline).await?;
     }
 }
 
 /// Converts an error packet into a failure, using its code to recognise login errors.
-fn failed(talk: &Conversation<'_>, error: &[u8]) -> Failure {
-    let [ERROR, low, high, words @ ..] = error else { return strange(talk, "") };
-    let words = String::from_utf8_lossy(words);
+fn server_error(conn: &Conversation<'_>, error: &[u8]) -> Failure {
+    let [ERROR, low, high, text @ ..] = error else { return unexpected_response(conn, "") };
+    let text = String::from_utf8_lossy(text);
     // Skip the optional SQLSTATE prefix, such as `#28000`.
-    let words = if words.starts_with('#') { words.get(6..).unwrap_or_default() } else { &words };
-    match ABOUT_USER.contains(&u16::from_le_bytes([*low, *high])) {
-        true => refused(talk, &mysql::LOGIN, words),
-        false => strange(talk, words),
+    let text = if text.starts_with('#') { text.get(6..).unwrap_or_default() } else { &text };
+    match LOGIN_ERROR_CODES.contains(&u16::from_le_bytes([*low, *high])) {
+        true => login_rejected(conn, &mysql::LOGIN, text),
+        false => unexpected_response(conn, text),
     }
 }

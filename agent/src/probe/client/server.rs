@@ -8,7 +8,7 @@ use crate::probe::endpoint::Target;
 use crate::probe::failure::Failure;
 use crate::probe::http::Tunnel;
 use crate::probe::route::Route;
-use crate::probe::tcp::{Secure, secure};
+use crate::probe::tcp::{TlsParams, tls_params};
 use crate::probe::{ProbeContext, starttls};
 use hyperverge_agent_core::judge::{ResponseData, Evaluator};
 use hyperverge_protocol::duration::Span;
@@ -23,9 +23,9 @@ pub(super) struct Server {
     /// Set if the monitor has a proxy.
     tunnel: Option<Box<Tunnel>>,
     /// Set if TLS is used.
-    tls: Option<Secure>,
+    tls: Option<TlsParams>,
     starttls: Option<StartTls>,
-    judge: Evaluator,
+    evaluator: Evaluator,
     pub(super) timeout: Span,
 }
 
@@ -34,21 +34,21 @@ impl Server {
     pub(super) fn new(
         context: &ProbeContext,
         spec: &MonitorSpec,
-        (place, port): (&str, u16),
+        (address, default_port): (&str, u16),
         security: Security,
         starttls: Option<StartTls>,
     ) -> Result<Self, Failure> {
-        let judge = Evaluator::new(spec)
-            .map_err(|rule| Failure::unsupported(Reason::UnsupportedSpec, rule.to_string()))?;
-        let target = Target::new(place, Some(port), &context.0.egress)?;
-        let tls = (security != Security::None).then(|| secure(context, spec, &target));
+        let evaluator = Evaluator::new(spec)
+            .map_err(|error| Failure::unsupported(Reason::UnsupportedSpec, error.to_string()))?;
+        let target = Target::new(address, Some(default_port), &context.0.egress)?;
+        let tls = (security != Security::None).then(|| tls_params(context, spec, &target));
         Ok(Self {
             tls: tls.transpose()?,
             starttls: starttls.filter(|_| security == Security::Starttls),
             target,
             route: Route::new(&spec.network),
             tunnel: Tunnel::new(context, spec)?,
-            judge,
+            evaluator,
             timeout: spec.timeout(),
         })
     }
@@ -58,51 +58,51 @@ impl Server {
         dialogue: &impl Dialogue,
         context: &ProbeContext,
         deadline: &mut Deadline<'_>,
-        seen: &mut Observation,
+        observation: &mut Observation,
     ) -> Result<(), Failure> {
         let (destination, port) = (&self.target.destination, self.target.port);
-        let shown = &self.target.shown;
-        let mut talk = if let Some(tunnel) = &self.tunnel {
+        let display_name = &self.target.display_name;
+        let mut conn = if let Some(tunnel) = &self.tunnel {
             // Box this large future, since most checks don't use a proxy.
-            let opened = Box::pin(tunnel.open(context, self.tls.as_ref(), deadline, seen));
-            Conversation::through(opened.await?, shown)
+            let opened = Box::pin(tunnel.open(context, self.tls.as_ref(), deadline, observation));
+            Conversation::from_tunnel(opened.await?, display_name)
         } else {
             Conversation::new(
-                dial(context, &self.route, destination, port, deadline, seen).await?,
-                shown,
+                dial(context, &self.route, destination, port, deadline, observation).await?,
+                display_name,
             )
         };
 
-        let talked = self.talk(dialogue, &mut talk, deadline, seen).await;
-        talk.note(seen);
+        let result = self.run_exchange(dialogue, &mut conn, deadline, observation).await;
+        conn.record_timings(observation);
         // Don't keep a sample on failure, because responses may contain details of the user's
         // account.
-        talked?;
-        Ok(self.judge.evaluate(seen, &ResponseData::default(), context.0.time.unix_ms())?)
+        result?;
+        Ok(self.evaluator.evaluate(observation, &ResponseData::default(), context.0.time.unix_ms())?)
     }
 
-    async fn talk<D: Dialogue>(
+    async fn run_exchange<D: Dialogue>(
         &self,
         dialogue: &D,
-        talk: &mut Conversation<'_>,
+        conn: &mut Conversation<'_>,
         deadline: &mut Deadline<'_>,
-        seen: &mut Observation,
+        observation: &mut Observation,
     ) -> Result<(), Failure> {
         if let (Some(tls), None) = (&self.tls, &self.tunnel) {
-            starttls::secure(self.starttls, tls, talk, deadline, seen).await?;
+            starttls::upgrade(self.starttls, tls, conn, deadline, observation).await?;
         }
 
-        let talked = dialogue.converse(talk, deadline, seen).await;
-        let is_there = match &talked {
+        let result = dialogue.exchange(conn, deadline, observation).await;
+        let is_connected = match &result {
             Ok(()) => true,
             Err(failure) => {
                 matches!(failure.reason, Reason::Of(_) | Reason::Response | Reason::Status)
             }
         };
-        if is_there && dialogue.has_to_leave() {
-            let left = starttls::say_goodbye(D::GOODBYE, talk, deadline).await;
-            return talked.and(left);
+        if is_connected && dialogue.needs_quit() {
+            let quit_result = starttls::send_quit(D::QUIT_COMMAND, conn, deadline).await;
+            return result.and(quit_result);
         }
-        talked
+        result
     }
 }

@@ -2,13 +2,13 @@
 
 use super::answer::Reply;
 use super::query::Question;
-use super::stream::unanswered;
+use super::stream::query_timeout;
 use crate::probe::ProbeContext;
 use crate::probe::deadline::Deadline;
 use crate::probe::failure::Failure;
-use crate::probe::http::post::{Post, Resource};
+use crate::probe::http::post::{PostRequest, PostEndpoint};
 use crate::probe::limits;
-use crate::probe::wire::Wire;
+use crate::probe::wire::TimedTcpStream;
 use ::http::HeaderValue;
 use hyperverge_protocol::failure::{FailureMessage, Observed};
 use hyperverge_protocol::outcome::{Observation, Reason};
@@ -17,44 +17,44 @@ use tokio_rustls::client::TlsStream;
 const MEDIA_TYPE: &str = "application/dns-message";
 
 /// Sends the query over `stream`. `display_name` identifies the server in messages.
-pub(super) async fn ask(
+pub(super) async fn send_query(
     context: &ProbeContext,
     question: &Question,
-    (resource, shown): (&Resource, &str),
-    stream: TlsStream<Wire>,
+    (resource, display_name): (&PostEndpoint, &str),
+    stream: TlsStream<TimedTcpStream>,
     deadline: &mut Deadline<'_>,
-    seen: &mut Observation,
+    observation: &mut Observation,
 ) -> Result<Reply, Failure> {
-    let sent = question.with_id_0();
-    let limit = limits::DNS_MESSAGE_BYTES;
-    let post = Post { media_type: MEDIA_TYPE, body: sent.clone(), limit };
-    let posted =
-        resource.post(context, stream, post, deadline, seen).await.map_err(
+    let request = question.with_zero_id();
+    let limit = limits::MAX_DNS_MESSAGE_BYTES;
+    let post = PostRequest { media_type: MEDIA_TYPE, body: request.clone(), limit };
+    let response =
+        resource.post(context, stream, post, deadline, observation).await.map_err(
             |failure| match failure.reason {
-                Reason::TimeoutProcessing => unanswered(shown),
+                Reason::TimeoutProcessing => query_timeout(display_name),
                 _ => failure,
             },
         )?;
 
-    let failed = |reason, what: &str| Err(Failure::target(reason, format!("{shown} {what}")));
-    if !posted.status.is_success() {
-        let code = posted.status.as_u16();
-        let observed = Observed::DohStatus { server: shown.to_string(), status: code };
+    let fail = |reason, detail: &str| Err(Failure::target(reason, format!("{display_name} {detail}")));
+    if !response.status.is_success() {
+        let code = response.status.as_u16();
+        let observed = Observed::DohStatus { server: display_name.to_string(), status: code };
         return Err(Failure::target(Reason::Status, FailureMessage::mismatch(observed, 200)));
     }
-    if !posted.media_type.as_ref().is_some_and(is_message) {
-        return failed(Reason::DnsMalformed, "answered with something else than a DNS message");
+    if !response.media_type.as_ref().is_some_and(is_dns_message) {
+        return fail(Reason::DnsMalformed, "answered with something else than a DNS message");
     }
-    if posted.body.len() > limit {
-        return failed(Reason::DnsMalformed, "answered with more bytes than a DNS message has");
+    if response.body.len() > limit {
+        return fail(Reason::DnsMalformed, "answered with more bytes than a DNS message has");
     }
 
-    seen.body_bytes = posted.body.len() as u64;
-    Reply::read(&posted.body, &sent, question).map_err(|mismatch| mismatch.failure(shown))
+    observation.body_bytes = response.body.len() as u64;
+    Reply::parse(&response.body, &request, question).map_err(|error| error.into_failure(display_name))
 }
 
 /// Returns `true` if `media_type` is `application/dns-message`, ignoring any parameters.
-fn is_message(media_type: &HeaderValue) -> bool {
+fn is_dns_message(media_type: &HeaderValue) -> bool {
     let text = media_type.to_str().unwrap_or_default();
     text.split(';').next().unwrap_or_default().trim().eq_ignore_ascii_case(MEDIA_TYPE)
 }

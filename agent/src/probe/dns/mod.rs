@@ -18,17 +18,17 @@ mod server;
 mod stream;
 mod udp;
 
-use super::connect::connect_judged;
+use super::connect::connect_allowed;
 use super::deadline::Deadline;
-use super::dial::{add, dial, secure, since};
+use super::dial::{add_duration, dial, handshake_tls, elapsed_since};
 use super::failure::Failure;
-use super::order::in_order;
+use super::order::interleave_families;
 use super::quic::QuicTarget;
-use super::race::{Lost, Race};
+use super::race::{AttemptError, AddressRace};
 use super::route::Route;
 use super::tls::{self, TlsClient};
-use super::wire::Wire;
-use super::{CheckId, Ended, Probe, ProbeContext, limits};
+use super::wire::TimedTcpStream;
+use super::{CheckId, ProbeOutput, Probe, ProbeContext, limits};
 use crate::clock;
 use answer::Reply;
 use hyperverge_agent_core::judge::{ResponseData, Evaluator};
@@ -36,7 +36,7 @@ use hyperverge_protocol::duration::Span;
 use hyperverge_protocol::monitor::{DnsTransport, Family, MonitorSpec};
 use hyperverge_protocol::outcome::{Observation, Outcome, Reason};
 use query::Question;
-use server::{Named, Server};
+use server::{CustomServer, Server};
 use std::net::SocketAddr;
 use std::pin::pin;
 use tokio_rustls::client::TlsStream;
@@ -44,7 +44,7 @@ use tokio_rustls::client::TlsStream;
 pub use server::NameServers;
 
 /// Response codes of servers that do not support EDNS (RFC 6891, section 7).
-const EDNS_REFUSED: [&str; 2] = ["FORMERR", "NOTIMP"];
+const EDNS_UNSUPPORTED_RCODES: [&str; 2] = ["FORMERR", "NOTIMP"];
 
 /// The probe for `kind: dns` monitors.
 #[derive(Debug)]
@@ -52,7 +52,7 @@ pub struct DnsProbe {
     question: Question,
     /// The query to retry with if the server rejects EDNS. `None` if the monitor expects that
     /// rejection.
-    plain: Option<Question>,
+    fallback_question: Option<Question>,
     /// The queried name, for use in messages.
     target: String,
     server: Server,
@@ -61,25 +61,25 @@ pub struct DnsProbe {
     tls: Option<TlsClient>,
     route: Route,
     family: Family,
-    judge: Evaluator,
+    evaluator: Evaluator,
     timeout: Span,
 }
 
 impl Probe for DnsProbe {
     fn prepare(context: &ProbeContext, spec: &MonitorSpec) -> Result<Self, Failure> {
-        let unusable = |rule: String| Failure::unsupported(Reason::UnsupportedSpec, rule);
+        let invalid_spec = |message: String| Failure::unsupported(Reason::UnsupportedSpec, message);
         let question =
-            Question::new(&spec.target, &spec.dns).map_err(|error| unusable(error.to_string()))?;
+            Question::new(&spec.target, &spec.dns).map_err(|error| invalid_spec(error.to_string()))?;
         let server = Server::new(&spec.dns, &context.0.egress)?;
         if let Server::System = server {
-            own::may_ask(&question, &context.0.egress)?;
+            own::check_query_allowed(&question, &context.0.egress)?;
         }
 
-        let refusal_is_good =
-            spec.expect.rcode.iter().any(|code| EDNS_REFUSED.contains(&code.as_str()));
-        let plain = (!refusal_is_good).then(|| question.plain()).transpose();
+        let expects_edns_rejection =
+            spec.expect.rcode.iter().any(|code| EDNS_UNSUPPORTED_RCODES.contains(&code.as_str()));
+        let fallback = (!expects_edns_rejection).then(|| question.without_edns()).transpose();
         Ok(Self {
-            plain: plain.map_err(|error| unusable(error.to_string()))?,
+            fallback_question: fallback.map_err(|error| invalid_spec(error.to_string()))?,
             question,
             server,
             target: spec.target.clone(),
@@ -87,189 +87,189 @@ impl Probe for DnsProbe {
             tls: tls_client(context, spec)?,
             route: Route::new(&spec.network),
             family: spec.network.family,
-            judge: Evaluator::new(spec).map_err(|problem| unusable(problem.to_string()))?,
+            evaluator: Evaluator::new(spec).map_err(|problem| invalid_spec(problem.to_string()))?,
             timeout: spec.timeout(),
         })
     }
 
-    async fn run(&self, context: &ProbeContext, _check: &CheckId<'_>) -> Ended {
+    async fn run(&self, context: &ProbeContext, _check: &CheckId<'_>) -> ProbeOutput {
         let started = clock::monotonic();
         let end = started + self.timeout.0;
         let timer = pin!(tokio::time::sleep_until(tokio::time::Instant::from_std(end)));
         let mut deadline = Deadline::new(end, self.timeout, timer);
-        let mut seen = Observation::new(Outcome::Ok, None, "");
+        let mut observation = Observation::new(Outcome::Ok, None, "");
 
-        let asked = Box::pin(self.ask(&self.question, context, &mut deadline, &mut seen)).await;
-        let asked = match (asked, &self.plain) {
-            (Ok(refusal), Some(plain)) if EDNS_REFUSED.contains(&refusal.facts.rcode.as_str()) => {
-                match Box::pin(self.ask(plain, context, &mut deadline, &mut seen)).await {
+        let response = Box::pin(self.query(&self.question, context, &mut deadline, &mut observation)).await;
+        let response = match (response, &self.fallback_question) {
+            (Ok(rejection), Some(fallback)) if EDNS_UNSUPPORTED_RCODES.contains(&rejection.facts.rcode.as_str()) => {
+                match Box::pin(self.query(fallback, context, &mut deadline, &mut observation)).await {
                     // If the retry gets no response, report the original rejection. Local and
                     // policy errors pass through, so that the target isn't blamed for them.
-                    Err(failure) if failure.outcome == Outcome::Fail => Ok(refusal),
-                    again => again,
+                    Err(failure) if failure.outcome == Outcome::Fail => Ok(rejection),
+                    retried => retried,
                 }
             }
-            (asked, _) => asked,
+            (response, _) => response,
         };
 
-        let took = since(started);
-        let judged = asked
-            .and_then(|reply| self.conclude(context, reply, &mut seen))
-            .map_err(|failure| failure.unless_stalled(took, self.timeout));
-        Ended { seen, judged, received: Vec::new() }
+        let elapsed = elapsed_since(started);
+        let result = response
+            .and_then(|reply| self.evaluate_reply(context, reply, &mut observation))
+            .map_err(|failure| failure.ignore_if_stalled(elapsed, self.timeout));
+        ProbeOutput { observation, result, received_secrets: Vec::new() }
     }
 }
 
 impl DnsProbe {
-    fn conclude(
+    fn evaluate_reply(
         &self,
         context: &ProbeContext,
         reply: Reply,
-        seen: &mut Observation,
+        observation: &mut Observation,
     ) -> Result<(), Failure> {
-        let Reply { facts, unwritten, authority, sample, .. } = reply;
-        seen.details_mut().dns = Some(facts);
-        seen.sample = sample;
-        let answer = ResponseData { authority: &authority, opaque_record_count: unwritten, ..ResponseData::default() };
-        Ok(self.judge.evaluate(seen, &answer, context.0.time.unix_ms())?)
+        let Reply { facts, opaque_record_count, authority, sample, .. } = reply;
+        observation.details_mut().dns = Some(facts);
+        observation.sample = sample;
+        let response = ResponseData { authority: &authority, opaque_record_count, ..ResponseData::default() };
+        Ok(self.evaluator.evaluate(observation, &response, context.0.time.unix_ms())?)
     }
 
     /// Sends the query using the configured server and transport.
-    async fn ask(
+    async fn query(
         &self,
         question: &Question,
         context: &ProbeContext,
         deadline: &mut Deadline<'_>,
-        seen: &mut Observation,
+        observation: &mut Observation,
     ) -> Result<Reply, Failure> {
         match (&self.server, self.transport) {
-            (Server::System, _) => self.ask_own(question, context, deadline, seen).await,
-            (Server::Named(named), DnsTransport::Udp) => {
-                let to = (&named.destination, named.port);
-                let addresses = self.route.addresses_for(context, to, deadline, seen).await?;
-                let order = in_order(&addresses);
+            (Server::System, _) => self.query_system(question, context, deadline, observation).await,
+            (Server::Custom(server), DnsTransport::Udp) => {
+                let endpoint = (&server.destination, server.port);
+                let addresses = self.route.resolve_endpoint(context, endpoint, deadline, observation).await?;
+                let order = interleave_families(&addresses);
                 let servers: Vec<SocketAddr> =
-                    order.map(|address| (address, named.port).into()).collect();
-                self.ask_any(question, &servers, deadline, seen).await
+                    order.map(|address| (address, server.port).into()).collect();
+                self.query_any(question, &servers, deadline, observation).await
             }
-            (Server::Named(named), DnsTransport::Tcp) => {
-                let (to, port) = (&named.destination, named.port);
-                let wire = dial(context, &self.route, to, port, deadline, seen).await?;
-                stream::ask(question, wire, &named.shown, deadline, seen).await
+            (Server::Custom(server), DnsTransport::Tcp) => {
+                let (destination, port) = (&server.destination, server.port);
+                let wire = dial(context, &self.route, destination, port, deadline, observation).await?;
+                stream::send_query(question, wire, &server.display_name, deadline, observation).await
             }
-            (Server::Named(named), DnsTransport::Tls) => {
-                let stream = self.secure(context, named, deadline, seen).await?;
-                stream::ask(question, stream, &named.shown, deadline, seen).await
+            (Server::Custom(server), DnsTransport::Tls) => {
+                let stream = self.connect_tls(context, server, deadline, observation).await?;
+                stream::send_query(question, stream, &server.display_name, deadline, observation).await
             }
-            (Server::Named(named), DnsTransport::Https) => {
-                let resource = named.resource.as_ref().ok_or_else(not_set_up)?;
-                let stream = self.secure(context, named, deadline, seen).await?;
-                let to = (resource, named.shown.as_str());
-                https::ask(context, question, to, stream, deadline, seen).await
+            (Server::Custom(server), DnsTransport::Https) => {
+                let resource = server.resource.as_ref().ok_or_else(missing_transport)?;
+                let stream = self.connect_tls(context, server, deadline, observation).await?;
+                let endpoint = (resource, server.display_name.as_str());
+                https::send_query(context, question, endpoint, stream, deadline, observation).await
             }
-            (Server::Named(named), DnsTransport::Quic) => {
-                let tls = self.tls.as_ref().ok_or_else(not_set_up)?;
+            (Server::Custom(server), DnsTransport::Quic) => {
+                let tls = self.tls.as_ref().ok_or_else(missing_transport)?;
                 let target = QuicTarget {
-                    destination: &named.destination,
-                    port: named.port,
-                    name: &named.server_name,
-                    shown: &named.shown,
+                    destination: &server.destination,
+                    port: server.port,
+                    name: &server.server_name,
+                    display_name: &server.display_name,
                 };
                 let connecting =
-                    super::quic::connect(context, &self.route, target, tls, deadline, seen);
+                    super::quic::connect(context, &self.route, target, tls, deadline, observation);
                 let connection = connecting.await?;
-                quic::ask(question, &connection, &named.shown, deadline, seen).await
+                quic::send_query(question, &connection, &server.display_name, deadline, observation).await
             }
         }
     }
 
     /// Connects to `server` and performs a TLS handshake.
-    async fn secure(
+    async fn connect_tls(
         &self,
         context: &ProbeContext,
-        named: &Named,
+        server: &CustomServer,
         deadline: &mut Deadline<'_>,
-        seen: &mut Observation,
-    ) -> Result<TlsStream<Wire>, Failure> {
-        let tls = self.tls.as_ref().ok_or_else(not_set_up)?;
-        let (to, port) = (&named.destination, named.port);
-        let wire = dial(context, &self.route, to, port, deadline, seen).await?;
+        observation: &mut Observation,
+    ) -> Result<TlsStream<TimedTcpStream>, Failure> {
+        let tls = self.tls.as_ref().ok_or_else(missing_transport)?;
+        let (destination, port) = (&server.destination, server.port);
+        let wire = dial(context, &self.route, destination, port, deadline, observation).await?;
         let secured =
-            secure(&tls.begin(&named.server_name), &named.shown, wire, deadline, seen).await?;
+            handshake_tls(&tls.new_handshake(&server.server_name), &server.display_name, wire, deadline, observation).await?;
         Ok(secured.stream)
     }
 
     /// Races the query across `servers`, which must already have passed the egress policy. The
     /// first response wins.
-    async fn ask_any(
+    async fn query_any(
         &self,
         question: &Question,
         servers: &[SocketAddr],
         deadline: &mut Deadline<'_>,
-        seen: &mut Observation,
+        observation: &mut Observation,
     ) -> Result<Reply, Failure> {
         if let [only] = servers {
-            return self.ask_one(question, *only, deadline, seen).await;
+            return self.query_one(question, *only, deadline, observation).await;
         }
 
-        let (began, end) = (clock::monotonic(), deadline.end());
-        let ask = |server| async move {
+        let (start, end) = (clock::monotonic(), deadline.expires_at());
+        let attempt = |server| async move {
             let timer = pin!(tokio::time::sleep_until(tokio::time::Instant::from_std(end)));
             let mut deadline = Deadline::new(end, self.timeout, timer);
-            let mut seen = Observation::new(Outcome::Ok, None, "");
-            let asked = self.ask_one(question, server, &mut deadline, &mut seen).await;
-            asked.map(|reply| (reply, seen)).map_err(Lost::Next)
+            let mut observation = Observation::new(Outcome::Ok, None, "");
+            let result = self.query_one(question, server, &mut deadline, &mut observation).await;
+            result.map(|reply| (reply, observation)).map_err(AttemptError::Retryable)
         };
 
-        let mut race = Race::default();
-        match race.run(servers.iter().copied().take(limits::CONNECT_ADDRESSES), ask).await {
-            Ok((reply, by)) => {
-                let (all, its) = (&mut seen.phases, by.phases);
-                add(&mut all.connect, its.connect);
-                add(&mut all.processing, its.processing);
-                add(&mut all.transfer, its.transfer);
-                (seen.address, seen.body_bytes) = (by.address, by.body_bytes);
+        let mut race = AddressRace::default();
+        match race.run(servers.iter().copied().take(limits::MAX_CONNECT_ADDRESSES), attempt).await {
+            Ok((reply, winner)) => {
+                let (total, winner_phases) = (&mut observation.phases, winner.phases);
+                add_duration(&mut total.connect, winner_phases.connect);
+                add_duration(&mut total.processing, winner_phases.processing);
+                add_duration(&mut total.transfer, winner_phases.transfer);
+                (observation.address, observation.body_bytes) = (winner.address, winner.body_bytes);
                 Ok(reply)
             }
-            Err(lost) => {
-                add(&mut seen.phases.processing, since(began));
-                seen.address = lost.address;
-                Err(lost.failure)
+            Err(error) => {
+                add_duration(&mut observation.phases.processing, elapsed_since(start));
+                observation.address = error.address;
+                Err(error.failure)
             }
         }
     }
 
     /// Queries one server, retrying over TCP if the UDP response is truncated.
-    async fn ask_one(
+    async fn query_one(
         &self,
         question: &Question,
         server: SocketAddr,
         deadline: &mut Deadline<'_>,
-        seen: &mut Observation,
+        observation: &mut Observation,
     ) -> Result<Reply, Failure> {
-        seen.address = Some(server);
+        observation.address = Some(server);
         if self.transport == DnsTransport::Udp
-            && let Some(reply) = udp::ask(question, server, deadline, seen).await?
+            && let Some(reply) = udp::send_query(question, server, deadline, observation).await?
         {
             return Ok(reply);
         }
 
-        let began = clock::monotonic();
-        let connected = connect_judged(server, deadline).await;
-        let took = connected.as_ref().map_or_else(|_| since(began), |connected| connected.took);
-        add(&mut seen.phases.connect, took);
-        let shown = server.to_string();
-        let asked = match connected {
-            Ok(connected) => stream::ask(question, connected.wire, &shown, deadline, seen).await,
+        let start = clock::monotonic();
+        let connected = connect_allowed(server, deadline).await;
+        let elapsed = connected.as_ref().map_or_else(|_| elapsed_since(start), |connected| connected.duration);
+        add_duration(&mut observation.phases.connect, elapsed);
+        let display_name = server.to_string();
+        let result = match connected {
+            Ok(connected) => stream::send_query(question, connected.wire, &display_name, deadline, observation).await,
             Err(failure) => Err(failure),
         };
-        match (asked, self.transport) {
+        match (result, self.transport) {
             (Ok(mut reply), DnsTransport::Udp) => {
                 reply.facts.truncated = true;
                 Ok(reply)
             }
-            (Err(failure), DnsTransport::Udp) => Err(after_truncation(failure)),
-            (asked, _) => asked,
+            (Err(failure), DnsTransport::Udp) => Err(with_truncation_context(failure)),
+            (result, _) => result,
         }
     }
 }
@@ -286,11 +286,11 @@ fn tls_client(context: &ProbeContext, spec: &MonitorSpec) -> Result<Option<TlsCl
 
 /// The failure for missing transport state. This should be unreachable, because `prepare` sets up
 /// the transport.
-fn not_set_up() -> Failure {
+fn missing_transport() -> Failure {
     Failure::unsupported(Reason::AgentFault, "the transport of this check is not set up")
 }
 
-fn after_truncation(failure: Failure) -> Failure {
+fn with_truncation_context(failure: Failure) -> Failure {
     let message = format!("{} (over TCP, after a truncated answer over UDP)", failure.message);
     Failure { message, ..failure }
 }

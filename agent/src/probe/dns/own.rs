@@ -11,7 +11,7 @@ use super::{DnsProbe, udp};
 use crate::clock;
 use crate::probe::deadline::{Deadline, Phase};
 use crate::probe::failure::Failure;
-use crate::probe::route::refused_name;
+use crate::probe::route::denied_name_failure;
 use crate::probe::{ProbeContext, limits, own_servers};
 use hyperverge_protocol::duration::Span;
 use hyperverge_protocol::egress::EgressPolicy;
@@ -22,117 +22,117 @@ use std::time::Instant;
 
 const NOERROR: &str = "NOERROR";
 /// Response codes that show that the server is working.
-const SERVED: [&str; 2] = [NOERROR, "NXDOMAIN"];
+const HEALTHY_RCODES: [&str; 2] = [NOERROR, "NXDOMAIN"];
 /// Response codes that may be caused by the server itself rather than the queried name.
-const DOUBTFUL: [&str; 2] = ["SERVFAIL", "REFUSED"];
+const AMBIGUOUS_RCODES: [&str; 2] = ["SERVFAIL", "REFUSED"];
 
 /// Checks that `question` may be sent to the system's name servers. A reverse lookup requires the
 /// egress policy to allow its address.
-pub(super) fn may_ask(question: &Question, egress: &EgressPolicy) -> Result<(), Failure> {
-    let judged = question.address().map_or(Ok(()), |address| egress.check_address(address));
+pub(super) fn check_query_allowed(question: &Question, egress: &EgressPolicy) -> Result<(), Failure> {
+    let result = question.reverse_lookup_address().map_or(Ok(()), |address| egress.check_address(address));
     // The address comes from the monitor, so it is safe to include in the message.
-    judged.map_err(|rule| Failure::policy(Reason::PolicyAddress, &rule))
+    result.map_err(|error| Failure::policy(Reason::PolicyAddress, &error))
 }
 
 impl DnsProbe {
     /// Queries the system's name servers.
-    pub(super) async fn ask_own(
+    pub(super) async fn query_system(
         &self,
         question: &Question,
         context: &ProbeContext,
         deadline: &mut Deadline<'_>,
-        seen: &mut Observation,
+        observation: &mut Observation,
     ) -> Result<Reply, Failure> {
-        let own = &context.0.name_servers;
-        let servers = own.of_family(self.family)?;
-        let began_ms = clock::boot_ms();
-        let witness = answers_at_all(&servers, deadline.end(), self.timeout);
-        let asking = self.ask_any(question, &servers, deadline, seen);
-        let reply = match own.last.accompany(asking, witness).await {
+        let name_servers = &context.0.name_servers;
+        let servers = name_servers.for_family(self.family)?;
+        let start_ms = clock::boot_ms();
+        let health_check = any_server_responds(&servers, deadline.expires_at(), self.timeout);
+        let lookup = self.query_any(question, &servers, deadline, observation);
+        let reply = match name_servers.last_response.run_with_health_check(lookup, health_check).await {
             Ok(reply) => reply,
             Err(failure)
-                if failure.reason == Reason::DnsTimeout && own.last.is_long_ago(began_ms) =>
+                if failure.reason == Reason::DnsTimeout && name_servers.last_response.is_stale(start_ms) =>
             {
-                return Err(own_servers::silent());
+                return Err(own_servers::unresponsive_failure());
             }
-            Err(failure) => return Err(of_ours(failure)),
+            Err(failure) => return Err(reclassify_connect_failure(failure)),
         };
 
         let code = reply.facts.rcode.as_str();
-        if SERVED.contains(&code) {
-            own.last.note();
+        if HEALTHY_RCODES.contains(&code) {
+            name_servers.last_response.record_response();
         }
-        if DOUBTFUL.contains(&code) && !self.serves_others(context, began_ms, deadline, seen).await
+        if AMBIGUOUS_RCODES.contains(&code) && !self.is_server_healthy(context, start_ms, deadline, observation).await
         {
-            return Err(own_servers::useless());
+            return Err(own_servers::unhealthy_failure());
         }
 
-        context.0.egress.check_addresses(&reply.addresses).map_err(|rule| {
+        context.0.egress.check_addresses(&reply.addresses).map_err(|error| {
             // Also withhold the response size and the server's address.
-            (seen.body_bytes, seen.address) = (0, None);
-            refused_name(&self.target, &rule)
+            (observation.body_bytes, observation.address) = (0, None);
+            denied_name_failure(&self.target, &error)
         })?;
         Ok(reply)
     }
 
     /// Returns `true` if the server that responded can answer other queries. It is tested directly,
     /// because the health of the host's other servers says nothing about it.
-    async fn serves_others(
+    async fn is_server_healthy(
         &self,
         context: &ProbeContext,
-        began_ms: i64,
+        start_ms: i64,
         deadline: &mut Deadline<'_>,
-        seen: &Observation,
+        observation: &Observation,
     ) -> bool {
-        let last = &context.0.name_servers.last;
-        let end = clock::monotonic() + limits::OWN_SERVERS_WITNESS;
-        let witness = answers_at_all(seen.address.as_slice(), end, self.timeout);
-        match deadline.within(Phase::Processing, witness).await {
+        let last_response = &context.0.name_servers.last_response;
+        let end = clock::monotonic() + limits::DNS_TEST_QUERY_TIMEOUT;
+        let health_check = any_server_responds(observation.address.as_slice(), end, self.timeout);
+        match deadline.run_phase(Phase::Processing, health_check).await {
             Ok(true) => {
-                last.note();
+                last_response.record_response();
                 true
             }
             Ok(false) => false,
             // The check ran out of time, so rely on whether any server has responded recently.
-            Err(_) => !last.is_long_ago(began_ms),
+            Err(_) => !last_response.is_stale(start_ms),
         }
     }
 }
 
 /// Returns `true` if any of `servers` answers a root NS query, which needs no upstream server.
-async fn answers_at_all(servers: &[SocketAddr], end: Instant, timeout: Span) -> bool {
-    let Ok(question) = Question::of_root() else { return false };
+async fn any_server_responds(servers: &[SocketAddr], end: Instant, timeout: Span) -> bool {
+    let Ok(question) = Question::root_ns() else { return false };
     if servers.is_empty() {
         return false;
     }
 
-    let asking = servers.iter().take(limits::CONNECT_ADDRESSES).map(|server| {
+    let queries = servers.iter().take(limits::MAX_CONNECT_ADDRESSES).map(|server| {
         let question = &question;
         Box::pin(async move {
             let timer = pin!(tokio::time::sleep_until(tokio::time::Instant::from_std(end)));
             let mut deadline = Deadline::new(end, timeout, timer);
-            let mut unseen = Observation::new(Outcome::Ok, None, "");
-            match udp::ask(question, *server, &mut deadline, &mut unseen).await {
+            let mut scratch = Observation::new(Outcome::Ok, None, "");
+            match udp::send_query(question, *server, &mut deadline, &mut scratch).await {
                 // A truncated response (`None`) also shows that the server is working.
-                Ok(reply) if reply.as_ref().is_none_or(|it| it.facts.rcode == NOERROR) => Ok(()),
+                Ok(reply) if reply.as_ref().is_none_or(|reply| reply.facts.rcode == NOERROR) => Ok(()),
                 _ => Err(()),
             }
         })
     });
-    futures_util::future::select_ok(asking).await.is_ok()
+    futures_util::future::select_ok(queries).await.is_ok()
 }
 
 /// Reports a failure to connect to the system's name servers as an agent fault. Query timeouts are
 /// unchanged, because the queried name may be the cause.
-fn of_ours(failure: Failure) -> Failure {
+fn reclassify_connect_failure(failure: Failure) -> Failure {
     match failure.reason {
         Reason::ConnectRefused
         | Reason::ConnectReset
         | Reason::ConnectUnreachable
         | Reason::ConnectError
         | Reason::TimeoutConnect => {
-            let what = failure.message;
-            let message = format!("the agent's own name servers cannot be reached: {what}");
+            let detail = failure.message;
+            let message = format!("the agent's own name servers cannot be reached: {detail}");
             Failure::unsupported(Reason::AgentFault, message)
         }
         _ => failure,

@@ -10,13 +10,13 @@ use rand::RngExt;
 use std::net::IpAddr;
 
 /// Byte range of the ID in a DNS message.
-pub(super) const ID: std::ops::Range<usize> = 0..2;
+pub(super) const ID_RANGE: std::ops::Range<usize> = 0..2;
 
 /// A DNS query and its encoded message.
 #[derive(Debug)]
 pub(super) struct Question {
     pub(super) query: Query,
-    recursion: bool,
+    recursion_desired: bool,
     message: Vec<u8>,
 }
 
@@ -41,7 +41,7 @@ impl Question {
         };
         let mut absolute = Name::from_labels(name.labels())?;
         absolute.set_fqdn(true);
-        Self::of(
+        Self::from_query(
             Query::query(absolute, record_type(options.record)),
             options.recursion,
             Some(edns()),
@@ -49,27 +49,27 @@ impl Question {
     }
 
     /// Returns a copy of the query without EDNS, for servers that reject it (RFC 6891, section 7).
-    pub(super) fn plain(&self) -> Result<Self, QuestionError> {
-        Self::of(self.query.clone(), self.recursion, None)
+    pub(super) fn without_edns(&self) -> Result<Self, QuestionError> {
+        Self::from_query(self.query.clone(), self.recursion_desired, None)
     }
 
     /// Builds a query for the root NS records, which every name server can answer.
-    pub(super) fn of_root() -> Result<Self, QuestionError> {
-        Self::of(Query::query(Name::root(), RecordType::NS), true, Some(edns()))
+    pub(super) fn root_ns() -> Result<Self, QuestionError> {
+        Self::from_query(Query::query(Name::root(), RecordType::NS), true, Some(edns()))
     }
 
-    fn of(query: Query, recursion: bool, edns: Option<Edns>) -> Result<Self, QuestionError> {
+    fn from_query(query: Query, recursion_desired: bool, edns: Option<Edns>) -> Result<Self, QuestionError> {
         let mut message = Message::new(0, MessageType::Query, OpCode::Query);
-        message.metadata.recursion_desired = recursion;
+        message.metadata.recursion_desired = recursion_desired;
         message.add_query(query.clone());
         message.edns = edns;
         let message = message.to_vec()?;
-        Ok(Self { query, recursion, message })
+        Ok(Self { query, recursion_desired, message })
     }
 
     /// Returns the IP address if this is a reverse lookup of a single address rather than a network
     /// (RFC 1035, section 3.5; RFC 3596, section 2.5).
-    pub(super) fn address(&self) -> Option<IpAddr> {
+    pub(super) fn reverse_lookup_address(&self) -> Option<IpAddr> {
         let name = self.query.name();
         let network = name.parse_arpa_name().ok()?;
         (network.prefix_len() == network.max_prefix_len()).then(|| network.addr())
@@ -79,18 +79,18 @@ impl Question {
     pub(super) fn with_random_id(&self) -> Vec<u8> {
         let id: [u8; 2] = clock::rng().random();
         let mut message = self.message.clone();
-        message[ID].copy_from_slice(&id);
+        message[ID_RANGE].copy_from_slice(&id);
         message
     }
 
     /// Returns the encoded message with ID 0, for transports that match responses themselves (RFC
     /// 8484, section 4.1; RFC 9250, section 4.2.1).
-    pub(super) fn with_id_0(&self) -> Vec<u8> {
+    pub(super) fn with_zero_id(&self) -> Vec<u8> {
         self.message.clone()
     }
 
     /// Returns `true` if `other` is the same query. Names are compared case-insensitively.
-    pub(super) fn is(&self, other: &Query) -> bool {
+    pub(super) fn matches(&self, other: &Query) -> bool {
         other.name() == self.query.name()
             && other.query_type() == self.query.query_type()
             && other.query_class() == DNSClass::IN

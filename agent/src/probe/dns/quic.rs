@@ -2,116 +2,116 @@
 
 use super::answer::Reply;
 use super::query::Question;
-use super::stream::{LENGTH, framed, unanswered, wanted};
+use super::stream::{LENGTH_PREFIX_BYTES, with_length_prefix, query_timeout, expected_frame_len};
 use crate::clock;
 use crate::probe::deadline::{Deadline, Phase};
-use crate::probe::dial::{add, since};
+use crate::probe::dial::{add_duration, elapsed_since};
 use crate::probe::failure::Failure;
 use crate::probe::limits;
 use hyperverge_protocol::outcome::{Observation, Reason};
 use quinn::{Connection, ConnectionError, ReadError, RecvStream, WriteError};
 
 /// The reason that a complete response was not received.
-enum Broken {
+enum StreamError {
     /// The server closed the stream or the connection.
-    Ended,
+    Closed,
     /// The connection's idle timeout expired.
-    Silent,
+    TimedOut,
 }
 
-impl From<ConnectionError> for Broken {
+impl From<ConnectionError> for StreamError {
     fn from(error: ConnectionError) -> Self {
         match error {
-            ConnectionError::TimedOut => Self::Silent,
-            _ => Self::Ended,
+            ConnectionError::TimedOut => Self::TimedOut,
+            _ => Self::Closed,
         }
     }
 }
 
-impl From<WriteError> for Broken {
+impl From<WriteError> for StreamError {
     fn from(error: WriteError) -> Self {
         match error {
             WriteError::ConnectionLost(error) => error.into(),
-            _ => Self::Ended,
+            _ => Self::Closed,
         }
     }
 }
 
-impl From<ReadError> for Broken {
+impl From<ReadError> for StreamError {
     fn from(error: ReadError) -> Self {
         match error {
             ReadError::ConnectionLost(error) => error.into(),
-            _ => Self::Ended,
+            _ => Self::Closed,
         }
     }
 }
 
-impl Broken {
-    fn failure(&self, shown: &str, reason: Reason, when: &str) -> Failure {
+impl StreamError {
+    fn to_failure(&self, display_name: &str, reason: Reason, stage: &str) -> Failure {
         match self {
-            Self::Silent if reason == Reason::ResetTransfer => Failure::target(
+            Self::TimedOut if reason == Reason::ResetTransfer => Failure::target(
                 Reason::TimeoutTransfer,
-                format!("{shown} stopped answering {when}"),
+                format!("{display_name} stopped answering {stage}"),
             ),
-            Self::Silent => unanswered(shown),
-            Self::Ended => Failure::target(reason, format!("{shown} ended the stream {when}")),
+            Self::TimedOut => query_timeout(display_name),
+            Self::Closed => Failure::target(reason, format!("{display_name} ended the stream {stage}")),
         }
     }
 }
 
 /// Sends the query over `connection`. `display_name` identifies the server in messages.
-pub(super) async fn ask(
+pub(super) async fn send_query(
     question: &Question,
     connection: &Connection,
-    shown: &str,
+    display_name: &str,
     deadline: &mut Deadline<'_>,
-    seen: &mut Observation,
+    observation: &mut Observation,
 ) -> Result<Reply, Failure> {
-    let sent = question.with_id_0();
-    let mut answer = Vec::with_capacity(limits::DNS_UDP_BYTES);
+    let request = question.with_zero_id();
+    let mut response = Vec::with_capacity(limits::MAX_DNS_UDP_BYTES);
 
-    let began = clock::monotonic();
-    let first = deadline.within(Phase::Processing, begin(connection, &sent, &mut answer)).await;
-    add(&mut seen.phases.processing, since(began));
-    let mut stream = first
-        .map_err(|_| unanswered(shown))?
-        .map_err(|broken| broken.failure(shown, Reason::ResetProcessing, "without answering"))?;
+    let start = clock::monotonic();
+    let first_read = deadline.run_phase(Phase::Processing, start_exchange(connection, &request, &mut response)).await;
+    add_duration(&mut observation.phases.processing, elapsed_since(start));
+    let mut stream = first_read
+        .map_err(|_| query_timeout(display_name))?
+        .map_err(|error| error.to_failure(display_name, Reason::ResetProcessing, "without answering"))?;
 
-    let began = clock::monotonic();
-    let rest = deadline.within(Phase::Transfer, read_rest(&mut stream, &mut answer)).await;
-    add(&mut seen.phases.transfer, since(began));
-    rest?.map_err(|broken| {
-        broken.failure(shown, Reason::ResetTransfer, "in the middle of its answer")
+    let start = clock::monotonic();
+    let rest = deadline.run_phase(Phase::Transfer, read_rest(&mut stream, &mut response)).await;
+    add_duration(&mut observation.phases.transfer, elapsed_since(start));
+    rest?.map_err(|error| {
+        error.to_failure(display_name, Reason::ResetTransfer, "in the middle of its answer")
     })?;
 
-    let message = &answer[LENGTH..wanted(&answer)];
-    seen.body_bytes = message.len() as u64;
-    Reply::read(message, &sent, question).map_err(|mismatch| mismatch.failure(shown))
+    let message = &response[LENGTH_PREFIX_BYTES..expected_frame_len(&response)];
+    observation.body_bytes = message.len() as u64;
+    Reply::parse(message, &request, question).map_err(|error| error.into_failure(display_name))
 }
 
 /// Opens a stream, sends the query, and waits for the first bytes of the response.
-async fn begin(
+async fn start_exchange(
     connection: &Connection,
-    sent: &[u8],
-    answer: &mut Vec<u8>,
-) -> Result<RecvStream, Broken> {
-    let (mut sending, mut receiving) = connection.open_bi().await?;
-    sending.write_all(&framed(sent)).await?;
+    request: &[u8],
+    response: &mut Vec<u8>,
+) -> Result<RecvStream, StreamError> {
+    let (mut send, mut recv) = connection.open_bi().await?;
+    send.write_all(&with_length_prefix(request)).await?;
     // Finish the stream to mark the end of the query, so that the FIN is sent along with it.
-    sending.finish().map_err(|_| Broken::Ended)?;
-    read_some(&mut receiving, answer).await?;
-    Ok(receiving)
+    send.finish().map_err(|_| StreamError::Closed)?;
+    read_some(&mut recv, response).await?;
+    Ok(recv)
 }
 
-async fn read_rest(stream: &mut RecvStream, answer: &mut Vec<u8>) -> Result<(), Broken> {
-    while answer.len() < wanted(answer) {
-        read_some(stream, answer).await?;
+async fn read_rest(stream: &mut RecvStream, response: &mut Vec<u8>) -> Result<(), StreamError> {
+    while response.len() < expected_frame_len(response) {
+        read_some(stream, response).await?;
     }
     Ok(())
 }
 
-async fn read_some(stream: &mut RecvStream, answer: &mut Vec<u8>) -> Result<(), Broken> {
-    let chunk = stream.read_chunk(limits::DNS_UDP_BYTES, true).await?;
-    answer.extend_from_slice(&chunk.ok_or(Broken::Ended)?.bytes);
+async fn read_some(stream: &mut RecvStream, response: &mut Vec<u8>) -> Result<(), StreamError> {
+    let chunk = stream.read_chunk(limits::MAX_DNS_UDP_BYTES, true).await?;
+    response.extend_from_slice(&chunk.ok_or(StreamError::Closed)?.bytes);
     Ok(())
 }

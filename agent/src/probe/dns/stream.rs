@@ -5,119 +5,119 @@ use super::answer::Reply;
 use super::query::Question;
 use crate::clock;
 use crate::probe::deadline::{Deadline, Phase};
-use crate::probe::dial::{add, since};
+use crate::probe::dial::{add_duration, elapsed_since};
 use crate::probe::failure::Failure;
 use crate::probe::limits;
-use crate::probe::tls::judge_read;
-use crate::probe::wire::Stamped;
+use crate::probe::tls::classify_read_error;
+use crate::probe::wire::TimedStream;
 use hyperverge_protocol::outcome::{Observation, Reason};
 use std::io;
 use std::time::Instant;
 use tokio::io::{AsyncReadExt, AsyncWriteExt};
 
-pub(super) const LENGTH: usize = 2;
+pub(super) const LENGTH_PREFIX_BYTES: usize = 2;
 
 /// Sends the query over `stream`. `display_name` identifies the server in messages.
-pub(super) async fn ask(
+pub(super) async fn send_query(
     question: &Question,
-    mut stream: impl Stamped,
-    shown: &str,
+    mut stream: impl TimedStream,
+    display_name: &str,
     deadline: &mut Deadline<'_>,
-    seen: &mut Observation,
+    observation: &mut Observation,
 ) -> Result<Reply, Failure> {
-    let sent = question.with_random_id();
-    let began = clock::monotonic();
-    let written = deadline.within(Phase::Processing, write(&mut stream, &sent)).await;
-    let began = match written {
-        Ok(Ok(())) => stream.written().unwrap_or_else(clock::monotonic),
+    let request = question.with_random_id();
+    let start = clock::monotonic();
+    let written = deadline.run_phase(Phase::Processing, write(&mut stream, &request)).await;
+    let sent_at = match written {
+        Ok(Ok(())) => stream.last_written_at().unwrap_or_else(clock::monotonic),
         failed => {
-            add(&mut seen.phases.processing, since(began));
-            let what = "closed the connection before it was asked";
+            add_duration(&mut observation.phases.processing, elapsed_since(start));
+            let detail = "closed the connection before it was asked";
             return Err(match failed {
-                Ok(Err(error)) => broken(shown, &error, Reason::ResetProcessing, what),
-                _ => unanswered(shown),
+                Ok(Err(error)) => io_failure(display_name, &error, Reason::ResetProcessing, detail),
+                _ => query_timeout(display_name),
             });
         }
     };
 
-    let mut answer = Vec::with_capacity(limits::DNS_UDP_BYTES);
-    let first = deadline.within(Phase::Processing, stream.read_buf(&mut answer)).await;
-    let arrived = arrived(&stream, began);
-    add(&mut seen.phases.processing, arrived.saturating_duration_since(began));
-    let what = "closed the connection without answering";
-    match first {
-        Err(_) => return Err(unanswered(shown)),
-        Ok(Err(error)) => return Err(broken(shown, &error, Reason::ResetProcessing, what)),
-        Ok(Ok(0)) => return Err(closed(shown, Reason::ResetProcessing, what)),
+    let mut response = Vec::with_capacity(limits::MAX_DNS_UDP_BYTES);
+    let first_read = deadline.run_phase(Phase::Processing, stream.read_buf(&mut response)).await;
+    let first_byte_at = last_arrival(&stream, sent_at);
+    add_duration(&mut observation.phases.processing, first_byte_at.saturating_duration_since(sent_at));
+    let detail = "closed the connection without answering";
+    match first_read {
+        Err(_) => return Err(query_timeout(display_name)),
+        Ok(Err(error)) => return Err(io_failure(display_name, &error, Reason::ResetProcessing, detail)),
+        Ok(Ok(0)) => return Err(closed_failure(display_name, Reason::ResetProcessing, detail)),
         Ok(Ok(_)) => {}
     }
 
-    let rest = deadline.within(Phase::Transfer, read_rest(&mut stream, &mut answer)).await;
-    let last = match rest {
-        Ok(Ok(())) => self::arrived(&stream, arrived),
+    let rest = deadline.run_phase(Phase::Transfer, read_rest(&mut stream, &mut response)).await;
+    let last_byte_at = match rest {
+        Ok(Ok(())) => self::last_arrival(&stream, first_byte_at),
         _ => clock::monotonic(),
     };
-    add(&mut seen.phases.transfer, last.saturating_duration_since(arrived));
+    add_duration(&mut observation.phases.transfer, last_byte_at.saturating_duration_since(first_byte_at));
     rest?.map_err(|error| {
-        let what = "closed the connection in the middle of its answer";
-        broken(shown, &error, Reason::ResetTransfer, what)
+        let detail = "closed the connection in the middle of its answer";
+        io_failure(display_name, &error, Reason::ResetTransfer, detail)
     })?;
 
-    let message = &answer[LENGTH..wanted(&answer)];
-    seen.body_bytes = message.len() as u64;
-    Reply::read(message, &sent, question).map_err(|mismatch| mismatch.failure(shown))
+    let message = &response[LENGTH_PREFIX_BYTES..expected_frame_len(&response)];
+    observation.body_bytes = message.len() as u64;
+    Reply::parse(message, &request, question).map_err(|error| error.into_failure(display_name))
 }
 
 /// Returns the failure for a query that timed out.
-pub(super) fn unanswered(shown: &str) -> Failure {
-    Failure::target(Reason::DnsTimeout, format!("{shown} did not answer"))
+pub(super) fn query_timeout(display_name: &str) -> Failure {
+    Failure::target(Reason::DnsTimeout, format!("{display_name} did not answer"))
 }
 
 /// Returns when data last arrived, or the current time if that is unknown or before `earliest`.
-fn arrived(stream: &impl Stamped, earliest: Instant) -> Instant {
-    stream.arrived().filter(|at| *at >= earliest).unwrap_or_else(clock::monotonic)
+fn last_arrival(stream: &impl TimedStream, earliest: Instant) -> Instant {
+    stream.last_received_at().filter(|at| *at >= earliest).unwrap_or_else(clock::monotonic)
 }
 
 /// Prepends the length prefix, so that it is sent in the same segment as the message. Queries are
 /// always short enough for a 16-bit length.
-pub(super) fn framed(message: &[u8]) -> Vec<u8> {
+pub(super) fn with_length_prefix(message: &[u8]) -> Vec<u8> {
     let length = u16::try_from(message.len()).unwrap_or(u16::MAX);
     [&length.to_be_bytes(), message].concat()
 }
 
-async fn write(stream: &mut impl Stamped, message: &[u8]) -> io::Result<()> {
-    stream.write_all(&framed(message)).await?;
+async fn write(stream: &mut impl TimedStream, message: &[u8]) -> io::Result<()> {
+    stream.write_all(&with_length_prefix(message)).await?;
     stream.flush().await
 }
 
 /// Returns the total length of the frame that starts with `received` (at most 65,537), or the
 /// prefix length if the prefix is incomplete.
-pub(super) fn wanted(read: &[u8]) -> usize {
-    match read {
-        [high, low, ..] => LENGTH + usize::from(u16::from_be_bytes([*high, *low])),
-        _ => LENGTH,
+pub(super) fn expected_frame_len(received: &[u8]) -> usize {
+    match received {
+        [high, low, ..] => LENGTH_PREFIX_BYTES + usize::from(u16::from_be_bytes([*high, *low])),
+        _ => LENGTH_PREFIX_BYTES,
     }
 }
 
 /// Reads the rest of the response. The buffer grows as data arrives, rather than trusting the
 /// announced length.
-async fn read_rest(stream: &mut impl Stamped, answer: &mut Vec<u8>) -> io::Result<()> {
-    while answer.len() < wanted(answer) {
-        let missing = wanted(answer) - answer.len();
-        answer.reserve(missing.min(limits::DNS_UDP_BYTES));
-        if (&mut *stream).take(missing as u64).read_buf(answer).await? == 0 {
+async fn read_rest(stream: &mut impl TimedStream, response: &mut Vec<u8>) -> io::Result<()> {
+    while response.len() < expected_frame_len(response) {
+        let missing = expected_frame_len(response) - response.len();
+        response.reserve(missing.min(limits::MAX_DNS_UDP_BYTES));
+        if (&mut *stream).take(missing as u64).read_buf(response).await? == 0 {
             return Err(io::ErrorKind::UnexpectedEof.into());
         }
     }
     Ok(())
 }
 
-fn broken(shown: &str, error: &io::Error, reason: Reason, what: &str) -> Failure {
-    Failure::of_this_host(error)
-        .or_else(|| judge_read(shown, error))
-        .unwrap_or_else(|| closed(shown, reason, what))
+fn io_failure(display_name: &str, error: &io::Error, reason: Reason, detail: &str) -> Failure {
+    Failure::from_local_error(error)
+        .or_else(|| classify_read_error(display_name, error))
+        .unwrap_or_else(|| closed_failure(display_name, reason, detail))
 }
 
-fn closed(shown: &str, reason: Reason, what: &str) -> Failure {
-    Failure::target(reason, format!("{shown} {what}"))
+fn closed_failure(display_name: &str, reason: Reason, detail: &str) -> Failure {
+    Failure::target(reason, format!("{display_name} {detail}"))
 }

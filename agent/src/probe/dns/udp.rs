@@ -5,58 +5,58 @@
 //! response. Queries are never retransmitted.
 
 use super::answer::Reply;
-use super::message::Mismatch;
+use super::message::ResponseError;
 use super::query::Question;
 use crate::clock;
 use crate::probe::arrival::Arrival;
-use crate::probe::datagram::{DatagramSocket, refusal};
+use crate::probe::datagram::{DatagramSocket, classify_datagram_error};
 use crate::probe::deadline::{Deadline, Phase};
-use crate::probe::dial::add;
+use crate::probe::dial::add_duration;
 use crate::probe::failure::Failure;
 use crate::probe::limits;
 use hyperverge_protocol::outcome::{Observation, Reason};
 use std::net::SocketAddr;
 
 /// Queries `server`. Returns `None` if the response was truncated.
-pub(super) async fn ask(
+pub(super) async fn send_query(
     question: &Question,
     server: SocketAddr,
     deadline: &mut Deadline<'_>,
-    seen: &mut Observation,
+    observation: &mut Observation,
 ) -> Result<Option<Reply>, Failure> {
-    let mut socket = DatagramSocket::connected(server).await?;
-    let sent = question.with_random_id();
-    let began = clock::monotonic();
-    socket.socket().send(&sent).await.map_err(|error| refusal(server, &error))?;
+    let mut socket = DatagramSocket::connect(server).await?;
+    let request = question.with_random_id();
+    let start = clock::monotonic();
+    socket.socket().send(&request).await.map_err(|error| classify_datagram_error(server, &error))?;
 
-    let mut strays = Strays::default();
-    let receiving = receive(&mut socket, server, &sent, question, &mut strays);
-    let received = deadline.within(Phase::Processing, receiving).await;
-    let ended = match &received {
-        Ok(Ok((_, arrival))) => arrival.at.max(began),
+    let mut ignored = IgnoredDatagrams::default();
+    let receiving = receive(&mut socket, server, &request, question, &mut ignored);
+    let received = deadline.run_phase(Phase::Processing, receiving).await;
+    let end = match &received {
+        Ok(Ok((_, arrival))) => arrival.arrived_at.max(start),
         _ => clock::monotonic(),
     };
-    add(&mut seen.phases.processing, ended.saturating_duration_since(began));
+    add_duration(&mut observation.phases.processing, end.saturating_duration_since(start));
 
-    let (reply, arrival) = received.unwrap_or_else(|_| Err(strays.silence(server)))?;
-    seen.body_bytes = arrival.bytes as u64;
+    let (reply, arrival) = received.unwrap_or_else(|_| Err(ignored.into_timeout_failure(server)))?;
+    observation.body_bytes = arrival.bytes as u64;
     Ok(reply)
 }
 
 /// Tracks received datagrams that were not responses to the query.
 #[derive(Debug, Default)]
-struct Strays {
+struct IgnoredDatagrams {
     count: u32,
-    last: Option<Mismatch>,
+    last_error: Option<ResponseError>,
 }
 
-impl Strays {
+impl IgnoredDatagrams {
     /// Returns the failure for a timeout, mentioning any unrelated datagrams that arrived.
-    fn silence(self, server: SocketAddr) -> Failure {
-        match self.last {
+    fn into_timeout_failure(self, server: SocketAddr) -> Failure {
+        match self.last_error {
             None => Failure::target(Reason::DnsTimeout, format!("{server} did not answer")),
             Some(last) => {
-                let failure = last.failure(&server.to_string());
+                let failure = last.into_failure(&server.to_string());
                 let count = self.count;
                 let message =
                     format!("{}; {count} such datagrams and no answer came", failure.message);
@@ -72,23 +72,23 @@ async fn receive(
     server: SocketAddr,
     sent: &[u8],
     question: &Question,
-    strays: &mut Strays,
+    ignored: &mut IgnoredDatagrams,
 ) -> Result<(Option<Reply>, Arrival), Failure> {
-    let mut buffer = vec![0; limits::DNS_UDP_BYTES + 1];
+    let mut buffer = vec![0; limits::MAX_DNS_UDP_BYTES + 1];
     loop {
         let received = socket.receive(&mut buffer).await;
-        let arrival = received.map_err(|error| refusal(server, &error))?;
-        if arrival.bytes > limits::DNS_UDP_BYTES {
+        let arrival = received.map_err(|error| classify_datagram_error(server, &error))?;
+        if arrival.bytes > limits::MAX_DNS_UDP_BYTES {
             let message = format!("{server} sent a datagram larger than was asked for");
             return Err(Failure::target(Reason::DnsMalformed, message));
         }
-        match Reply::read_datagram(&buffer[..arrival.bytes], sent, question) {
+        match Reply::parse_datagram(&buffer[..arrival.bytes], sent, question) {
             Ok(reply) => return Ok((reply, arrival)),
-            Err(stray @ Mismatch::Stray(_)) if strays.count < limits::STRAYS => {
-                strays.count += 1;
-                strays.last = Some(stray);
+            Err(unrelated @ ResponseError::Unrelated(_)) if ignored.count < limits::MAX_STRAY_DATAGRAMS => {
+                ignored.count += 1;
+                ignored.last_error = Some(unrelated);
             }
-            Err(mismatch) => return Err(mismatch.failure(&server.to_string())),
+            Err(error) => return Err(error.into_failure(&server.to_string())),
         }
     }
 }

@@ -10,32 +10,32 @@ use hyperverge_protocol::outcome::Observation;
 use std::time::Duration;
 
 /// Sends an HTTP request and returns the response body.
-pub(super) async fn body(
+pub(super) async fn get_body(
     context: &ProbeContext,
     check: &CheckId<'_>,
-    call: &MonitorSpec,
+    request_spec: &MonitorSpec,
     deadline: &mut Deadline<'_>,
-    seen: &mut Observation,
+    observation: &mut Observation,
 ) -> Result<Vec<u8>, Failure> {
-    let mut session = Session::keeping_answer();
-    HttpProbe::prepare(context, call)?
-        .ask(context, check, None, &mut session, deadline, seen)
+    let mut session = Session::with_response_capture();
+    HttpProbe::prepare(context, request_spec)?
+        .send(context, check, None, &mut session, deadline, observation)
         .await?;
-    Ok(session.take_answer().body)
+    Ok(session.take_response().body)
 }
 
 /// Downloads the registry list from `url`. The request doesn't identify the monitor.
-pub(super) async fn list(
+pub(super) async fn get_registry_list(
     context: &ProbeContext,
     check: &CheckId<'_>,
     url: &str,
-    patience: Duration,
+    timeout: Duration,
 ) -> Result<Vec<u8>, String> {
-    let mut call = MonitorSpec::http("registries", url);
-    call.http.identify = false;
+    let mut request_spec = MonitorSpec::http("registries", url);
+    request_spec.http.identify = false;
     let mut list = Vec::new();
-    let ended = timed!(Span(patience), |deadline, seen| {
-        body(context, check, &call, &mut deadline, &mut seen).await.map(|body| list = body)
+    let output = timed!(Span(timeout), |deadline, observation| {
+        get_body(context, check, &request_spec, &mut deadline, &mut observation).await.map(|body| list = body)
     });
-    ended.judged.map(|()| list).map_err(|failure| failure.message)
+    output.judged.map(|()| list).map_err(|failure| failure.message)
 }

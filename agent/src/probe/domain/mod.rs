@@ -8,13 +8,13 @@ pub(super) use registries::Registries;
 
 use super::deadline::{Deadline, timed};
 use super::failure::Failure;
-use super::{CheckId, Ended, Probe, ProbeContext};
+use super::{CheckId, ProbeOutput, Probe, ProbeContext};
 use hyperverge_agent_core::judge::{ResponseData, Evaluator};
 use hyperverge_protocol::egress::parse_endpoint;
 use hyperverge_protocol::monitor::{Expect, HttpOptions, Kind, MonitorSpec, Warn};
 use hyperverge_protocol::outcome::{Observation, Outcome, Reason};
 use hyperverge_protocol::probes::{FactValue, domain};
-use registration::{Registration, registered_name};
+use registration::{Registration, registrable_domain};
 
 const DAY_MS: i64 = 86_400_000;
 const NOT_FOUND: u16 = 404;
@@ -24,8 +24,8 @@ const NOT_FOUND: u16 = 404;
 pub struct DomainProbe {
     name: String,
     /// Template for the RDAP request. The URL is filled in for each check.
-    call: MonitorSpec,
-    judge: Evaluator,
+    request_spec: MonitorSpec,
+    evaluator: Evaluator,
 }
 
 fn unsupported(message: String) -> Failure {
@@ -34,49 +34,49 @@ fn unsupported(message: String) -> Failure {
 
 impl Probe for DomainProbe {
     fn prepare(_: &ProbeContext, spec: &MonitorSpec) -> Result<Self, Failure> {
-        let judge = Evaluator::new(spec).map_err(|rule| unsupported(rule.to_string()))?;
-        let host = parse_endpoint(&spec.target).map_err(|rule| unsupported(rule.to_string()))?;
-        let name = registered_name(host.url.domain().unwrap_or_default().trim_end_matches('.'));
+        let evaluator = Evaluator::new(spec).map_err(|error| unsupported(error.to_string()))?;
+        let host = parse_endpoint(&spec.target).map_err(|error| unsupported(error.to_string()))?;
+        let name = registrable_domain(host.url.domain().unwrap_or_default().trim_end_matches('.'));
 
-        let mut call = spec.clone();
-        call.kind = Kind::Http;
+        let mut request_spec = spec.clone();
+        request_spec.kind = Kind::Http;
         let accept = ("accept".to_owned(), "application/rdap+json".to_owned());
-        call.http = HttpOptions { headers: [accept].into(), ..HttpOptions::default() };
-        (call.expect, call.warn, call.assert) = (Expect::default(), Warn::default(), Vec::new());
-        Ok(Self { name: name.to_owned(), call, judge })
+        request_spec.http = HttpOptions { headers: [accept].into(), ..HttpOptions::default() };
+        (request_spec.expect, request_spec.warn, request_spec.assert) = (Expect::default(), Warn::default(), Vec::new());
+        Ok(Self { name: name.to_owned(), request_spec, evaluator })
     }
 
-    async fn run(&self, context: &ProbeContext, check: &CheckId<'_>) -> Ended {
-        timed!(self.call.timeout(), |deadline, seen| {
-            let asked = self.ask(context, check, &mut deadline, &mut seen).await;
-            seen.sample = Vec::new();
-            asked.and_then(|registration| self.conclude(context, &registration, &mut seen))
+    async fn run(&self, context: &ProbeContext, check: &CheckId<'_>) -> ProbeOutput {
+        timed!(self.request_spec.timeout(), |deadline, observation| {
+            let result = self.fetch_registration(context, check, &mut deadline, &mut observation).await;
+            observation.sample = Vec::new();
+            result.and_then(|registration| self.evaluate_registration(context, &registration, &mut observation))
         })
     }
 }
 
 impl DomainProbe {
-    async fn ask(
+    async fn fetch_registration(
         &self,
         context: &ProbeContext,
         check: &CheckId<'_>,
         deadline: &mut Deadline<'_>,
-        seen: &mut Observation,
+        observation: &mut Observation,
     ) -> Result<Registration, Failure> {
         let (name, registries) = (&self.name, &context.0.registries);
-        if self.call.domain.server.is_none() {
-            registries.refresh(context, check, self.call.timeout().0 / 3).await;
+        if self.request_spec.domain.server.is_none() {
+            registries.refresh(context, check, self.request_spec.timeout().0 / 3).await;
         }
-        let server = self.call.domain.server.clone().or_else(|| registries.server(name));
+        let server = self.request_spec.domain.server.clone().or_else(|| registries.server_for(name));
         let server = server.ok_or_else(|| {
             unsupported(format!("nobody is known to answer for {name}: set domain.server"))
         })?;
 
-        let mut call = self.call.clone();
-        call.target = format!("{}/domain/{name}", server.trim_end_matches('/'));
+        let mut request_spec = self.request_spec.clone();
+        request_spec.target = format!("{}/domain/{name}", server.trim_end_matches('/'));
         let not_rdap =
             || Failure::unsupported(Reason::Response, "the registry's answer is not RDAP");
-        let absent = || {
+        let not_registered = || {
             Failure::target(
                 Reason::Of(&domain::NOT_REGISTERED),
                 format!("nobody has registered {name}"),
@@ -85,19 +85,19 @@ impl DomainProbe {
 
         // Report registry errors as unsupported, because they don't indicate a problem with the
         // domain.
-        match fetch::body(context, check, &call, deadline, seen).await {
+        match fetch::get_body(context, check, &request_spec, deadline, observation).await {
             Ok(body) => match serde_json::from_slice::<Registration>(&body) {
-                Ok(found) if found.is_of_domain() => Ok(found),
-                Ok(Registration { error_code: Some(NOT_FOUND), .. }) => Err(absent()),
+                Ok(registration) if registration.is_domain_object() => Ok(registration),
+                Ok(Registration { error_code: Some(NOT_FOUND), .. }) => Err(not_registered()),
                 _ => Err(not_rdap()),
             },
             // An HTML 404 page means that the server doesn't serve RDAP at this path, not that the
             // domain is unregistered.
-            Err(_) if seen.status == Some(NOT_FOUND) => {
-                Err(if seen.sample.trim_ascii_start().starts_with(b"<") {
+            Err(_) if observation.status == Some(NOT_FOUND) => {
+                Err(if observation.sample.trim_ascii_start().starts_with(b"<") {
                     not_rdap()
                 } else {
-                    absent()
+                    not_registered()
                 })
             }
             Err(failure) if failure.outcome == Outcome::Policy => Err(failure),
@@ -105,16 +105,16 @@ impl DomainProbe {
         }
     }
 
-    fn conclude(
+    fn evaluate_registration(
         &self,
         context: &ProbeContext,
         registration: &Registration,
-        seen: &mut Observation,
+        observation: &mut Observation,
     ) -> Result<(), Failure> {
-        let (name, options, now_ms) = (&self.name, &self.call.domain, context.0.time.unix_ms());
-        let end = registration.end().map(|(text, end_ms)| {
-            let days = (end_ms - now_ms).div_euclid(DAY_MS);
-            let facts = &mut seen.details_mut().facts;
+        let (name, options, now_ms) = (&self.name, &self.request_spec.domain, context.0.time.unix_ms());
+        let expiry = registration.expiry().map(|(text, expires_ms)| {
+            let days = (expires_ms - now_ms).div_euclid(DAY_MS);
+            let facts = &mut observation.details_mut().facts;
             facts.add(&domain::EXPIRES, FactValue::Text(text.to_owned()));
             facts.add(&domain::DAYS_LEFT, FactValue::Number(days));
             // Take the date from the original string, to keep it in the registry's time zone.
@@ -125,15 +125,15 @@ impl DomainProbe {
             }
         });
 
-        let ends_within = |limit: u32| end.as_ref().filter(|(days, _)| *days < i64::from(limit));
-        if let Some((_, message)) = ends_within(options.expect_days) {
+        let expires_within = |limit: u32| expiry.as_ref().filter(|(days, _)| *days < i64::from(limit));
+        if let Some((_, message)) = expires_within(options.expect_days) {
             return Err(Failure::target(Reason::Of(&domain::EXPIRING), message.as_str()));
         }
-        if let Some(status) = registration.suspension() {
+        if let Some(status) = registration.suspended_status() {
             let message = format!("the registry has suspended {name}: its status is {status}");
             return Err(Failure::target(Reason::Of(&domain::SUSPENDED), message));
         }
-        if end.is_none() && (options.expect_days, options.warn_days) != (0, 0) {
+        if expiry.is_none() && (options.expect_days, options.warn_days) != (0, 0) {
             let message = format!(
                 "{name} is registered, but its registry does not say until when. To check only \
                  the registration, set domain.expect_days and domain.warn_days to 0"
@@ -141,8 +141,8 @@ impl DomainProbe {
             return Err(Failure::unsupported(Reason::Response, message));
         }
 
-        self.judge.evaluate(seen, &ResponseData::default(), now_ms)?;
-        match ends_within(options.warn_days) {
+        self.evaluator.evaluate(observation, &ResponseData::default(), now_ms)?;
+        match expires_within(options.warn_days) {
             Some((_, message)) => {
                 Err(Failure::degraded(Reason::Of(&domain::EXPIRING), message.as_str()))
             }

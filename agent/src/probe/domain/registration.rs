@@ -4,7 +4,7 @@ use hyperverge_protocol::date::parse_rfc3339;
 use serde::Deserialize;
 
 /// Statuses in which a domain does not resolve (RFC 8056), normalised to have no spaces.
-const SUSPENDED: [&str; 5] =
+const SUSPENDED_STATUSES: [&str; 5] =
     ["clienthold", "serverhold", "redemptionperiod", "pendingrestore", "pendingdelete"];
 
 #[derive(Debug, Default, Deserialize)]
@@ -27,35 +27,35 @@ struct Event {
 impl Registration {
     /// Returns `true` if the response describes a domain, rather than being an error or unrelated
     /// JSON.
-    pub(super) fn is_of_domain(&self) -> bool {
+    pub(super) fn is_domain_object(&self) -> bool {
         self.error_code.is_none()
             && (self.ldh_name.is_some() || self.status.is_some() || self.events.is_some())
     }
 
     /// Returns the status that removes the domain from the DNS, if any.
-    pub(super) fn suspension(&self) -> Option<&str> {
+    pub(super) fn suspended_status(&self) -> Option<&str> {
         let is_suspended = |status: &&String| {
-            SUSPENDED.contains(&status.replace([' ', '_', '-'], "").to_ascii_lowercase().as_str())
+            SUSPENDED_STATUSES.contains(&status.replace([' ', '_', '-'], "").to_ascii_lowercase().as_str())
         };
         self.status.iter().flatten().find(is_suspended).map(String::as_str)
     }
 
     /// Returns the expiry date, both as the original string and in milliseconds since the Unix
     /// epoch.
-    pub(super) fn end(&self) -> Option<(&str, i64)> {
+    pub(super) fn expiry(&self) -> Option<(&str, i64)> {
         let mut events = self.events.iter().flatten();
-        let end = events.find(|event| event.event_action.eq_ignore_ascii_case("expiration"))?;
-        let text = end.event_date.as_deref()?;
+        let expiration = events.find(|event| event.event_action.eq_ignore_ascii_case("expiration"))?;
+        let text = expiration.event_date.as_deref()?;
         Some((text, parse_rfc3339(text)?))
     }
 }
 
 /// Returns the registrable domain of `host`, such as `example.co.uk` for `www.example.co.uk`.
-pub(super) fn registered_name(host: &str) -> &str {
+pub(super) fn registrable_domain(host: &str) -> &str {
     let mut name = host;
     // Skip private suffixes such as `github.io`, which are registered domains themselves.
     while let Some(suffix) =
-        psl::suffix(name.as_bytes()).filter(|it| it.typ() == Some(psl::Type::Private))
+        psl::suffix(name.as_bytes()).filter(|suffix| suffix.typ() == Some(psl::Type::Private))
     {
         let private = &name[name.len() - suffix.as_bytes().len()..];
         name = private.split_once('.').map_or("", |(_, parent)| parent);
@@ -69,7 +69,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn registered_name_has_one_label_before_the_registrys_suffix() {
+    fn registrable_domain_is_one_label_below_public_suffix() {
         for (host, name) in [
             ("example.com", "example.com"),
             ("www.shop.example.com", "example.com"),
@@ -78,7 +78,7 @@ mod tests {
             ("github.io", "github.io"),
             ("www.example.internal", "example.internal"),
         ] {
-            assert_eq!(registered_name(host), name);
+            assert_eq!(registrable_domain(host), name);
         }
     }
 }

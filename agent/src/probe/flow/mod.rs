@@ -4,10 +4,10 @@
 mod step;
 
 use super::deadline::{Deadline, timed};
-use super::dial::add;
+use super::dial::add_duration;
 use super::failure::Failure;
 use super::http::Session;
-use super::{CheckId, Ended, Probe, ProbeContext, limits};
+use super::{CheckId, ProbeOutput, Probe, ProbeContext, limits};
 use hyperverge_agent_core::judge::{ResponseData, Evaluator};
 use hyperverge_protocol::duration::Span;
 use hyperverge_protocol::failure::Context;
@@ -20,126 +20,126 @@ use step::Step;
 #[derive(Debug)]
 pub struct FlowProbe {
     steps: Vec<Step>,
-    judge: Evaluator,
+    evaluator: Evaluator,
     timeout: Span,
 }
 
 impl Probe for FlowProbe {
     fn prepare(context: &ProbeContext, spec: &MonitorSpec) -> Result<Self, Failure> {
-        let judge = Evaluator::new(spec)
-            .map_err(|rule| Failure::unsupported(Reason::UnsupportedSpec, rule.to_string()))?;
+        let evaluator = Evaluator::new(spec)
+            .map_err(|error| Failure::unsupported(Reason::UnsupportedSpec, error.to_string()))?;
         let steps = spec.flow.steps.iter().map(|step| Step::new(context, spec, step));
-        Ok(Self { steps: steps.collect::<Result<_, _>>()?, judge, timeout: spec.timeout() })
+        Ok(Self { steps: steps.collect::<Result<_, _>>()?, evaluator, timeout: spec.timeout() })
     }
 
-    async fn run(&self, context: &ProbeContext, check: &CheckId<'_>) -> Ended {
-        let mut session = Session::with_id().within(context);
-        let ended = timed!(self.timeout, |deadline, seen| {
-            self.go(context, check, &mut session, &mut deadline, &mut seen).await
+    async fn run(&self, context: &ProbeContext, check: &CheckId<'_>) -> ProbeOutput {
+        let mut session = Session::with_uuid().configure_preview(context);
+        let output = timed!(self.timeout, |deadline, observation| {
+            self.run_steps(context, check, &mut session, &mut deadline, &mut observation).await
         });
-        session.end(ended)
+        session.finish(output)
     }
 }
 
 impl FlowProbe {
-    async fn go(
+    async fn run_steps(
         &self,
         context: &ProbeContext,
         check: &CheckId<'_>,
         session: &mut Session,
         deadline: &mut Deadline<'_>,
-        seen: &mut Observation,
+        observation: &mut Observation,
     ) -> Result<(), Failure> {
-        let (mut passed, mut steps, mut ended) = (0, Vec::new(), Ok::<_, Failure>(()));
+        let (mut passed, mut steps, mut flow_result) = (0, Vec::new(), Ok::<_, Failure>(()));
         let mut warning = None;
-        for (number, step) in self.steps.iter().enumerate() {
-            if ended.is_err() && !(step.spec.cleanup && step.has_values(session)) {
+        for (index, step) in self.steps.iter().enumerate() {
+            if flow_result.is_err() && !(step.spec.cleanup && step.has_required_values(session)) {
                 continue;
             }
             if step.spec.cleanup {
-                deadline.reserve(limits::CLEANUP);
+                deadline.ensure_remaining(limits::CLEANUP_TIMEOUT);
             }
 
-            let (mut one, went) = step.run(context, check, session, deadline).await;
-            let named = |it: Failure| {
-                it.with_context(Context::Step { number: number + 1, name: step.spec.name.clone() })
+            let (mut step_observation, step_result) = step.run(context, check, session, deadline).await;
+            let add_step_prefix = |failure: Failure| {
+                failure.with_context(Context::Step { number: index + 1, name: step.spec.name.clone() })
             };
-            let went = match went {
-                Err(soft) if soft.outcome == Outcome::Degraded => {
-                    warning.get_or_insert((named(soft), std::mem::take(&mut one.sample)));
+            let step_result = match step_result {
+                Err(degraded) if degraded.outcome == Outcome::Degraded => {
+                    warning.get_or_insert((add_step_prefix(degraded), std::mem::take(&mut step_observation.sample)));
                     Ok(())
                 }
-                went => went,
+                other => other,
             };
 
-            let duration_ms = u64::try_from(one.phases.total().as_millis()).unwrap_or(u64::MAX);
+            let duration_ms = u64::try_from(step_observation.phases.total().as_millis()).unwrap_or(u64::MAX);
             steps.push(StepResult {
                 name: step.spec.name.clone(),
                 duration_ms,
-                failed: went.is_err(),
+                failed: step_result.is_err(),
             });
             if step.spec.cleanup {
                 // Cleanup steps have a separate time allowance, so they don't count towards latency
                 // or the timeout.
-                one.phases = Phases::default();
+                step_observation.phases = Phases::default();
             }
 
             // Keep reporting the first failure, even if a later cleanup step also fails.
-            if let (Err(first), Err(_)) = (&mut ended, &went) {
-                *first = first
+            if let (Err(first_failure), Err(_)) = (&mut flow_result, &step_result) {
+                *first_failure = first_failure
                     .clone()
                     .followed_by(&format!("; the clean-up {} failed too", step.spec.name));
-            } else if ended.is_ok() {
-                merge(seen, one);
-                ended = went.map_err(named);
-                passed += i64::from(ended.is_ok());
+            } else if flow_result.is_ok() {
+                merge(observation, step_observation);
+                flow_result = step_result.map_err(add_step_prefix);
+                passed += i64::from(flow_result.is_ok());
             }
         }
 
         let times: Vec<_> =
-            steps.iter().map(|it| format!("{} {} ms", it.name, it.duration_ms)).collect();
-        seen.details_mut().steps = steps;
-        let facts = &mut seen.details_mut().facts;
+            steps.iter().map(|step| format!("{} {} ms", step.name, step.duration_ms)).collect();
+        observation.details_mut().steps = steps;
+        let facts = &mut observation.details_mut().facts;
         facts.add(&flow::PASSED, FactValue::Number(passed));
         facts.add(&flow::TIMES, FactValue::Text(times.join(", ")));
 
-        let answer = ResponseData { values: Some(&session.values), ..ResponseData::default() };
-        let found = self.judge.evaluate_and_extract(seen, &answer, context.0.time.unix_ms());
-        seen.details_mut().measurements = found.measurements;
-        let judged = ended.and(found.result.map_err(Failure::from));
+        let response = ResponseData { values: Some(&session.values), ..ResponseData::default() };
+        let evaluation = self.evaluator.evaluate_and_extract(observation, &response, context.0.time.unix_ms());
+        observation.details_mut().measurements = evaluation.measurements;
+        let result = flow_result.and(evaluation.result.map_err(Failure::from));
         match warning {
-            Some((warning, sample)) if judged.is_ok() => {
-                seen.sample = sample;
+            Some((warning, sample)) if result.is_ok() => {
+                observation.sample = sample;
                 Err(warning)
             }
-            _ => judged,
+            _ => result,
         }
     }
 }
 
 /// Merges one step's observation into the flow's overall observation.
-fn merge(all: &mut Observation, one: Observation) {
-    for (phase, took) in [
-        (&mut all.phases.resolve, one.phases.resolve),
-        (&mut all.phases.connect, one.phases.connect),
-        (&mut all.phases.tls, one.phases.tls),
-        (&mut all.phases.processing, one.phases.processing),
-        (&mut all.phases.transfer, one.phases.transfer),
+fn merge(total: &mut Observation, step: Observation) {
+    for (phase, elapsed) in [
+        (&mut total.phases.resolve, step.phases.resolve),
+        (&mut total.phases.connect, step.phases.connect),
+        (&mut total.phases.tls, step.phases.tls),
+        (&mut total.phases.processing, step.phases.processing),
+        (&mut total.phases.transfer, step.phases.transfer),
     ] {
-        add(phase, took);
+        add_duration(phase, elapsed);
     }
 
-    if let Some(details) = one.details {
-        let kept = all.details_mut();
-        kept.tls = kept.tls.take().or(details.tls);
+    if let Some(details) = step.details {
+        let merged = total.details_mut();
+        merged.tls = merged.tls.take().or(details.tls);
         // Only the step that failed has headers.
-        kept.http = details.http.filter(|http| !http.headers.is_empty());
+        merged.http = details.http.filter(|http| !http.headers.is_empty());
     }
     // Only the step that failed has a sample.
-    all.sample = one.sample;
-    all.status = one.status.or(all.status);
-    all.address = one.address.or(all.address);
-    all.body_bytes = all.body_bytes.saturating_add(one.body_bytes);
-    all.redirects = all.redirects.saturating_add(one.redirects);
-    all.certificate_expires_s = all.certificate_expires_s.or(one.certificate_expires_s);
+    total.sample = step.sample;
+    total.status = step.status.or(total.status);
+    total.address = step.address.or(total.address);
+    total.body_bytes = total.body_bytes.saturating_add(step.body_bytes);
+    total.redirects = total.redirects.saturating_add(step.redirects);
+    total.certificate_expires_s = total.certificate_expires_s.or(step.certificate_expires_s);
 }

@@ -3,7 +3,7 @@
 use crate::clock;
 use crate::probe::deadline::Deadline;
 use crate::probe::failure::Failure;
-use crate::probe::http::{HttpProbe, RequestText, Session, request_to};
+use crate::probe::http::{HttpProbe, RawRequest, Session, derive_request_spec};
 use crate::probe::{CheckId, Probe, ProbeContext};
 use hyperverge_protocol::egress::parse_url;
 use hyperverge_protocol::failure::Context;
@@ -17,9 +17,9 @@ use url::Origin;
 pub(super) struct Step {
     pub(super) spec: FlowStep,
     /// The prepared request, with `x` substituted for placeholders whose values aren't known yet.
-    call: HttpProbe,
+    probe: HttpProbe,
     /// The request template, if it contains placeholders.
-    text: Option<RequestText>,
+    template: Option<RawRequest>,
     /// For a step that follows a link, the target's origin, which the link must stay within.
     origin: Option<Origin>,
 }
@@ -30,47 +30,47 @@ impl Step {
         flow: &MonitorSpec,
         step: &FlowStep,
     ) -> Result<Self, Failure> {
-        let (url, unknown) = (step.address(&flow.target), |_: &str| "x".to_owned());
-        let mut call = request_to(flow, &expand_template(&url, unknown));
-        call.http.body_limit = flow.http.body_limit;
-        let has_header = step.headers.keys().any(|name| name.eq_ignore_ascii_case("authorization"));
+        let (url, dummy_value) = (step.address(&flow.target), |_: &str| "x".to_owned());
+        let mut request_spec = derive_request_spec(flow, &expand_template(&url, dummy_value));
+        request_spec.http.body_limit = flow.http.body_limit;
+        let has_auth_header = step.headers.keys().any(|name| name.eq_ignore_ascii_case("authorization"));
         let (method, headers, body) = (step.method, step.headers.clone(), step.body.clone());
         let options =
-            HttpOptions { method, headers, body, auth: step.auth.clone(), ..call.http.clone() };
-        let mut text = RequestText { url, options };
-        text.declare_json();
+            HttpOptions { method, headers, body, auth: step.auth.clone(), ..request_spec.http.clone() };
+        let mut template = RawRequest { url, options };
+        template.infer_json_content_type();
 
         // Don't expand placeholders in the flow's own credentials, because a password may contain
         // `{{`.
-        let inherited = call.http.auth.take().filter(|_| step.auth.is_none() && !has_header);
-        call.http = text.filled(unknown).options;
-        call.http.auth = call.http.auth.take().or(inherited);
+        let inherited = request_spec.http.auth.take().filter(|_| step.auth.is_none() && !has_auth_header);
+        request_spec.http = template.fill_placeholders(dummy_value).options;
+        request_spec.http.auth = request_spec.http.auth.take().or(inherited);
 
-        (call.expect.status, call.assert) = (step.status.clone(), step.assert.clone());
-        call.warn.schema.clone_from(&step.warn.schema);
+        (request_spec.expect.status, request_spec.assert) = (step.status.clone(), step.assert.clone());
+        request_spec.warn.schema.clone_from(&step.warn.schema);
         if step.status.iter().all(|range| range.first >= 300 && range.last < 400) {
-            call.http.redirects = 0;
+            request_spec.http.redirects = 0;
         }
 
         // Include the step in the spec, so that its evaluator extracts values from the response.
-        call.flow.steps = vec![step.clone()];
-        let text = step.placeholders().next().map(|_| text);
-        let origin = step.link().and_then(|_| parse_url(&flow.target).ok()).map(|it| it.origin());
-        Ok(Self { spec: step.clone(), call: HttpProbe::prepare(context, &call)?, text, origin })
+        request_spec.flow.steps = vec![step.clone()];
+        let template = step.placeholders().next().map(|_| template);
+        let origin = step.link().and_then(|_| parse_url(&flow.target).ok()).map(|target_url| target_url.origin());
+        Ok(Self { spec: step.clone(), probe: HttpProbe::prepare(context, &request_spec)?, template, origin })
     }
 
     /// Returns `true` if every placeholder in this step has a value.
-    pub(super) fn has_values(&self, session: &Session) -> bool {
+    pub(super) fn has_required_values(&self, session: &Session) -> bool {
         self.spec.placeholders().all(|name| session.values.contains_key(name) || is_built_in(name))
     }
 
     /// Rejects a cleanup step if a URL placeholder is empty or a dot segment. For example,
     /// `DELETE /orders/{{id}}` with an empty ID would delete every order.
-    fn lost_path(&self, session: &Session) -> Option<Failure> {
+    fn check_cleanup_path(&self, session: &Session) -> Option<Failure> {
         if !self.spec.cleanup {
             return None;
         }
-        let url = &self.text.as_ref()?.url;
+        let url = &self.template.as_ref()?.url;
         let value = |name: &str| session.values.get(name)?.as_str();
         let name = names(url).find(|name| matches!(value(name), Some("" | "." | "..")))?;
         let message = format!("not sent, because `{name}` is empty or only dots");
@@ -79,18 +79,18 @@ impl Step {
 
     /// Resolves the URL for a step that follows a link. Cross-origin links are rejected, so that a
     /// response can't redirect credentials elsewhere.
-    fn link(&self, session: &Session) -> Result<Option<String>, Failure> {
+    fn resolve_link(&self, session: &Session) -> Result<Option<String>, Failure> {
         let Some(name) = self.spec.link() else { return Ok(None) };
-        let refused = |why: String| {
-            Failure::target(Reason::Assertion, format!("not sent, because `{name}` {why}"))
+        let reject = |reason: String| {
+            Failure::target(Reason::Assertion, format!("not sent, because `{name}` {reason}"))
         };
-        let mut url = session.resolve(name).ok_or_else(|| refused("is no link".to_owned()))?;
+        let mut url = session.resolve_link(name).ok_or_else(|| reject("is no link".to_owned()))?;
         if Some(url.origin()) != self.origin {
-            let other = url.origin().ascii_serialization();
-            return Err(refused(format!("leads to {other}, not to the origin of the target")));
+            let link_origin = url.origin().ascii_serialization();
+            return Err(reject(format!("leads to {link_origin}, not to the origin of the target")));
         }
         if !url.username().is_empty() || url.password().is_some() {
-            return Err(refused("has a user or a password".to_owned()));
+            return Err(reject("has a user or a password".to_owned()));
         }
         url.set_fragment(None);
         Ok(Some(url.into()))
@@ -104,35 +104,35 @@ impl Step {
         session: &mut Session,
         deadline: &mut Deadline<'_>,
     ) -> (Observation, Result<(), Failure>) {
-        match self.lost_path(session).map_or_else(|| self.link(session), Err) {
-            Ok(link) => session.link = link,
+        match self.check_cleanup_path(session).map_or_else(|| self.resolve_link(session), Err) {
+            Ok(link) => session.url_override = link,
             Err(failure) => return (Observation::new(Outcome::Ok, None, ""), Err(failure)),
         }
 
-        let (mut tries, mut pending) = (0, None);
+        let (mut tries, mut last_pending) = (0, None);
         // When polling, retry on an unexpected status too, because the resource may not exist or be
         // ready yet.
-        let is_early = |it: &Failure| self.spec.until.is_some() && it.reason == Reason::Status;
+        let is_not_ready = |failure: &Failure| self.spec.until.is_some() && failure.reason == Reason::Status;
         loop {
-            let mut seen = Observation::new(Outcome::Ok, None, "");
-            let asked = self
-                .call
-                .ask_with(context, check, self.text.as_ref(), session, deadline, &mut seen)
+            let mut observation = Observation::new(Outcome::Ok, None, "");
+            let result = self
+                .probe
+                .send_with_placeholders(context, check, self.template.as_ref(), session, deadline, &mut observation)
                 .await;
-            let left = deadline.remaining(clock::monotonic());
-            match asked {
-                Err(failure) if std::mem::take(&mut session.is_pending) || is_early(&failure) => {
+            let remaining = deadline.remaining(clock::monotonic());
+            match result {
+                Err(failure) if std::mem::take(&mut session.is_pending) || is_not_ready(&failure) => {
                     tries += 1;
-                    let last = (seen, Err(failure.with_context(Context::Retries { tries })));
-                    if left <= self.spec.pause() {
+                    let last = (observation, Err(failure.with_context(Context::Retries { tries })));
+                    if remaining <= self.spec.pause() {
                         return last;
                     }
-                    pending = Some(last);
+                    last_pending = Some(last);
                 }
                 // Report the unmet condition, which is more useful than the final attempt's
                 // timeout.
-                Err(_) if left.is_zero() => return pending.unwrap_or((seen, asked)),
-                _ => return (seen, asked),
+                Err(_) if remaining.is_zero() => return last_pending.unwrap_or((observation, result)),
+                _ => return (observation, result),
             }
             tokio::time::sleep(self.spec.pause()).await;
         }

@@ -1,11 +1,11 @@
 //! Sends a request, following redirects and responding to authentication challenges.
 
-use super::exchange::version;
+use super::exchange::version_str;
 use super::redirect::{self, Hop};
-use super::{Aim, HttpProbe, Session, listed};
-use crate::probe::auth::Login;
+use super::{PreparedRequest, HttpProbe, Session, header_pairs};
+use crate::probe::auth::AuthSession;
 use crate::probe::deadline::Deadline;
-use crate::probe::dial::add;
+use crate::probe::dial::add_duration;
 use crate::probe::failure::Failure;
 use crate::probe::{CheckId, ProbeContext};
 use ::http::StatusCode;
@@ -21,129 +21,129 @@ impl HttpProbe {
     /// Sends a request, follows redirects and evaluates the final response.
     ///
     /// If `prepared` is `None`, the monitor's configured request is sent.
-    pub(in crate::probe) async fn ask(
+    pub(in crate::probe) async fn send(
         &self,
         context: &ProbeContext,
         check: &CheckId<'_>,
-        aim: Option<&Aim>,
+        prepared: Option<&PreparedRequest>,
         session: &mut Session,
         deadline: &mut Deadline<'_>,
-        seen: &mut Observation,
+        observation: &mut Observation,
     ) -> Result<(), Failure> {
         let mut login = match &self.credentials {
-            Some(credentials) => Some(credentials.login(context, deadline).await?),
+            Some(credentials) => Some(credentials.start_session(context, deadline).await?),
             None => None,
         };
-        let request = (aim.unwrap_or(&self.own), &mut login);
-        let asked = self.follow(context, check, request, session, deadline, seen).await;
-        session.received.extend(login.into_iter().flat_map(Login::into_tokens));
-        asked
+        let request = (prepared.unwrap_or(&self.request), &mut login);
+        let result = self.follow_redirects(context, check, request, session, deadline, observation).await;
+        session.secrets.extend(login.into_iter().flat_map(AuthSession::into_tokens));
+        result
     }
 
-    async fn follow(
+    async fn follow_redirects(
         &self,
         context: &ProbeContext,
         check: &CheckId<'_>,
-        (Aim { first, template }, login): (&Aim, &mut Option<Login<'_>>),
+        (PreparedRequest { first_hop, template }, login): (&PreparedRequest, &mut Option<AuthSession<'_>>),
         session: &mut Session,
         deadline: &mut Deadline<'_>,
-        seen: &mut Observation,
+        observation: &mut Observation,
     ) -> Result<(), Failure> {
-        let mut hop: Hop = first.clone();
+        let mut hop: Hop = first_hop.clone();
         loop {
-            let (before, own_host) =
-                (seen.phases, hop.target.url.host() == first.target.url.host());
-            let mut exchange = self.way.open(context, &hop, own_host, deadline, seen).await?;
-            let proxy = self.way.proxy(context, &hop.target, own_host)?;
-            let login = login.as_mut().filter(|_| !hop.foreign);
-            let mut request = template.request(&hop, check, &session.jar, proxy);
+            let (previous_phases, is_monitor_host) =
+                (observation.phases, hop.target.url.host() == first_hop.target.url.host());
+            let mut exchange = self.connector.connect(context, &hop, is_monitor_host, deadline, observation).await?;
+            let proxy = self.connector.proxy_for(context, &hop.target, is_monitor_host)?;
+            let login = login.as_mut().filter(|_| !hop.is_cross_origin);
+            let mut request = template.build_request(&hop, check, &session.jar, proxy);
             if let Some(login) = &login {
-                let added = login.headers(context, || template.signed_parts(&hop));
+                let auth_headers = login.headers(context, || template.signed_parts(&hop));
                 request
                     .headers_mut()
-                    .extend(added.into_iter().map(|(name, value)| (Some(name), value)));
+                    .extend(auth_headers.into_iter().map(|(name, value)| (Some(name), value)));
             }
 
-            let sent = exchange.send(request, deadline).await;
-            add(&mut seen.phases.processing, exchange.processing());
-            let head = sent?;
-            seen.status = Some(head.status.as_u16());
-            let version = version(&head).to_owned();
-            seen.details_mut().http = Some(HttpFacts { version, ..HttpFacts::default() });
+            let result = exchange.send(request, deadline).await;
+            add_duration(&mut observation.phases.processing, exchange.processing_time());
+            let head = result?;
+            observation.status = Some(head.status.as_u16());
+            let version = version_str(&head).to_owned();
+            observation.details_mut().http = Some(HttpFacts { version, ..HttpFacts::default() });
 
             if head.status == StatusCode::PROXY_AUTHENTICATION_REQUIRED
-                && let Some(proxy) = proxy.filter(|proxy| proxy.reads(&hop.target))
+                && let Some(proxy) = proxy.filter(|proxy| proxy.forwards_requests(&hop.target))
             {
-                return Err(proxy.refusal());
+                return Err(proxy.auth_failure());
             }
             if let Some(login) = login {
-                let challenges = challenges(&head).filter(|_| hop.login.is_none());
-                if let Some(answer) =
-                    challenges.and_then(|it| login.answer(&it, &template.signed_parts(&hop)))
+                let challenges = auth_challenges(&head).filter(|_| hop.authorization.is_none());
+                if let Some(authorization) =
+                    challenges.and_then(|challenge| login.digest_response(&challenge, &template.signed_parts(&hop)))
                 {
-                    hop.login = Some(answer);
+                    hop.authorization = Some(authorization);
                     continue;
                 }
-                if !self.is_refusal(&head) {
-                    login.accept();
-                } else if login.renew(context, deadline).await? {
-                    seen.phases = before;
+                if !self.is_auth_rejected(&head) {
+                    login.mark_accepted();
+                } else if login.refresh_token(context, deadline).await? {
+                    observation.phases = previous_phases;
                     continue;
                 }
             }
 
-            let next = match self.redirects {
+            let next = match self.max_redirects {
                 0 => None,
-                _ => redirect::next(&hop, &head, !template.body.is_empty())
-                    .map_err(|failure| keep_headers(failure, &head, seen))?,
+                _ => redirect::parse(&hop, &head, !template.body.is_empty())
+                    .map_err(|failure| record_headers(failure, &head, observation))?,
             };
             let Some(next) = next else {
-                if self.step.is_some() || session.preview.is_some() {
-                    session.note_answer(&hop.target.url, &head);
+                if self.step_name.is_some() || session.preview.is_some() {
+                    session.record_response(&hop.target.url, &head);
                 }
-                let judged = self.finish(context, exchange, &head, session, deadline, seen).await;
-                if judged.is_err() {
-                    session.received.extend(secrets_in_headers(&listed(&head)));
+                let result = self.handle_response(context, exchange, &head, session, deadline, observation).await;
+                if result.is_err() {
+                    session.secrets.extend(secrets_in_headers(&header_pairs(&head)));
                 }
-                return judged.map_err(|it| keep_headers(self.with_node(it, &head), &head, seen));
+                return result.map_err(|failure| record_headers(self.annotate_with_node(failure, &head), &head, observation));
             };
 
-            if seen.redirects >= self.redirects {
-                let message = format!("redirected more than {} times", self.redirects);
-                return Err(keep_headers(
+            if observation.redirects >= self.max_redirects {
+                let message = format!("redirected more than {} times", self.max_redirects);
+                return Err(record_headers(
                     Failure::target(Reason::RedirectLimit, message),
                     &head,
-                    seen,
+                    observation,
                 ));
             }
 
-            let next = next.judged(self.redirects_within.as_deref(), &context.0.egress)?;
-            session.jar.take(&hop.target.url, &head.headers);
+            let next = next.into_hop(self.redirects_within.as_deref(), &context.0.egress)?;
+            session.jar.store_cookies(&hop.target.url, &head.headers);
             hop = next;
-            seen.redirects += 1;
+            observation.redirects += 1;
         }
     }
 
     /// Returns `true` if the target unexpectedly rejected the credentials.
-    fn is_refusal(&self, head: &Parts) -> bool {
-        let is_unexpected = self.judge.check_status(head.status.as_u16()).is_err();
+    fn is_auth_rejected(&self, head: &Parts) -> bool {
+        let is_unexpected = self.evaluator.check_status(head.status.as_u16()).is_err();
         (head.status == StatusCode::UNAUTHORIZED && is_unexpected)
             || head.headers.get("grpc-status").is_some_and(|code| code == GRPC_UNAUTHENTICATED)
     }
 }
 
 /// Records the response headers in the observation if the response fails the check.
-fn keep_headers(failure: Failure, head: &Parts, seen: &mut Observation) -> Failure {
-    if let Some(http) = seen.details_mut().http.as_mut()
+fn record_headers(failure: Failure, head: &Parts, observation: &mut Observation) -> Failure {
+    if let Some(http) = observation.details_mut().http.as_mut()
         && failure.outcome == Outcome::Fail
     {
-        http.headers = sanitise_headers(&listed(head));
+        http.headers = sanitise_headers(&header_pairs(head));
     }
     failure
 }
 
 /// Returns the `WWW-Authenticate` challenges of a 401 response, separated by commas.
-fn challenges(head: &Parts) -> Option<String> {
-    let asked = head.headers.get_all(WWW_AUTHENTICATE).iter().filter_map(|it| it.to_str().ok());
-    (head.status == StatusCode::UNAUTHORIZED).then(|| asked.collect::<Vec<_>>().join(", "))
+fn auth_challenges(head: &Parts) -> Option<String> {
+    let values = head.headers.get_all(WWW_AUTHENTICATE).iter().filter_map(|value| value.to_str().ok());
+    (head.status == StatusCode::UNAUTHORIZED).then(|| values.collect::<Vec<_>>().join(", "))
 }

@@ -15,66 +15,66 @@ use url::Url;
 
 /// The cookies received during a check. Doesn't allocate until a response sets a cookie.
 #[derive(Debug, Default)]
-pub(super) struct Jar {
+pub(super) struct CookieJar {
     store: Option<Box<CookieStore>>,
-    taken: usize,
+    received_count: usize,
     /// Every cookie value received, including overwritten ones, for redaction from results.
     pub(super) values: Vec<String>,
 }
 
-impl Jar {
+impl CookieJar {
     /// Stores the cookies set by a response from `url`, ignoring any over the count or size limit.
-    pub(super) fn take(&mut self, from: &Url, headers: &HeaderMap) {
+    pub(super) fn store_cookies(&mut self, url: &Url, headers: &HeaderMap) {
         for value in headers.get_all(SET_COOKIE) {
-            if self.taken >= limits::COOKIES || value.len() > limits::COOKIE_BYTES {
+            if self.received_count >= limits::MAX_COOKIES || value.len() > limits::MAX_COOKIE_BYTES {
                 continue;
             }
-            self.taken += 1;
+            self.received_count += 1;
             let Ok(text) = value.to_str() else { continue };
             let Ok(cookie) = RawCookie::parse(text) else { continue };
             self.values.push(cookie.value_trimmed().to_owned());
-            if lawful(&cookie, from) {
+            if is_allowed(&cookie, url) {
                 // Ignore errors, which only mean that the store rejected an invalid cookie.
-                drop(self.store.get_or_insert_default().insert_raw(&cookie, from));
+                drop(self.store.get_or_insert_default().insert_raw(&cookie, url));
             }
         }
     }
 
     /// Builds the `Cookie` header for `url` by appending the stored cookies to the monitor's
     /// `configured` ones.
-    pub(super) fn header(&self, to: &Url, own: Option<&HeaderValue>) -> Option<HeaderValue> {
-        let mut text = String::new();
-        for (name, value) in self.store.as_ref()?.get_request_values(to) {
-            if text.len() + name.len() + value.len() > limits::COOKIE_HEADER_BYTES {
+    pub(super) fn header(&self, url: &Url, configured: Option<&HeaderValue>) -> Option<HeaderValue> {
+        let mut cookies = String::new();
+        for (name, value) in self.store.as_ref()?.get_request_values(url) {
+            if cookies.len() + name.len() + value.len() > limits::MAX_COOKIE_HEADER_BYTES {
                 break;
             }
-            if !text.is_empty() {
-                text.push_str("; ");
+            if !cookies.is_empty() {
+                cookies.push_str("; ");
             }
-            text.push_str(name);
-            text.push('=');
-            text.push_str(value);
+            cookies.push_str(name);
+            cookies.push('=');
+            cookies.push_str(value);
         }
-        if text.is_empty() {
+        if cookies.is_empty() {
             return None;
         }
 
-        let mut bytes = own.map(|own| [own.as_bytes(), b"; "].concat()).unwrap_or_default();
-        bytes.extend_from_slice(text.as_bytes());
+        let mut bytes = configured.map(|configured| [configured.as_bytes(), b"; "].concat()).unwrap_or_default();
+        bytes.extend_from_slice(cookies.as_bytes());
         let mut value = HeaderValue::from_bytes(&bytes).ok()?;
         value.set_sensitive(true);
         Some(value)
     }
 }
 
-fn lawful(cookie: &RawCookie<'_>, from: &Url) -> bool {
-    let in_the_clear = from.scheme() != "https";
-    if cookie.secure() == Some(true) && in_the_clear {
+fn is_allowed(cookie: &RawCookie<'_>, url: &Url) -> bool {
+    let is_plaintext = url.scheme() != "https";
+    if cookie.secure() == Some(true) && is_plaintext {
         return false;
     }
     let Some(domain) = cookie.domain() else { return true };
     let domain = domain.trim_start_matches('.');
-    domain.contains('.') || from.host_str() == Some(domain)
+    domain.contains('.') || url.host_str() == Some(domain)
 }
 
 #[cfg(test)]
@@ -85,24 +85,24 @@ mod tests {
         Url::parse(text).expect(text)
     }
 
-    fn jar(from: &str, cookies: &[&str]) -> Jar {
+    fn jar_with(from: &str, cookies: &[&str]) -> CookieJar {
         let mut headers = HeaderMap::new();
         for cookie in cookies {
             headers.append(SET_COOKIE, HeaderValue::from_str(cookie).expect("a value"));
         }
-        let mut jar = Jar::default();
-        jar.take(&url(from), &headers);
+        let mut jar = CookieJar::default();
+        jar.store_cookies(&url(from), &headers);
         jar
     }
 
-    fn sent(jar: &Jar, to: &str) -> String {
+    fn cookie_header(jar: &CookieJar, to: &str) -> String {
         let value = jar.header(&url(to), None);
         value.map_or_else(String::new, |value| value.to_str().expect("text").to_owned())
     }
 
     #[test]
-    fn a_cookie_goes_where_its_rules_say() {
-        for (from, cookie, to, goes) in [
+    fn cookie_scope_follows_attributes() {
+        for (from, cookie, to, is_sent) in [
             ("https://a.example.com/", "s=1", "https://a.example.com/x", true),
             ("https://a.example.com/", "s=1", "https://b.example.com/", false),
             ("https://a.example.com/", "s=1", "https://x.a.example.com/", false),
@@ -125,39 +125,39 @@ mod tests {
             ),
             ("http://a.example.com/", "=1", "http://a.example.com/", false),
         ] {
-            let sent = sent(&jar(from, &[cookie]), to);
-            assert_eq!(sent, if goes { "s=1" } else { "" }, "{from} {cookie} {to}");
+            let header = cookie_header(&jar_with(from, &[cookie]), to);
+            assert_eq!(header, if is_sent { "s=1" } else { "" }, "{from} {cookie} {to}");
         }
     }
 
     #[test]
-    fn a_later_cookie_replaces_an_earlier_one() {
-        let jar = jar("http://a.test/", &["s=1", "t=2", "s=3"]);
+    fn later_cookie_replaces_earlier_cookie() {
+        let jar = jar_with("http://a.test/", &["s=1", "t=2", "s=3"]);
         let mut cookies: Vec<String> =
-            sent(&jar, "http://a.test/").split("; ").map(str::to_owned).collect();
+            cookie_header(&jar, "http://a.test/").split("; ").map(str::to_owned).collect();
         cookies.sort();
         assert_eq!(cookies, ["s=3", "t=2"]);
 
-        let own = HeaderValue::from_static("mine=0");
-        let both = jar.header(&url("http://a.test/"), Some(&own)).expect("cookies");
-        assert!(both.to_str().expect("text").starts_with("mine=0; "), "{both:?}");
+        let configured = HeaderValue::from_static("mine=0");
+        let combined = jar.header(&url("http://a.test/"), Some(&configured)).expect("cookies");
+        assert!(combined.to_str().expect("text").starts_with("mine=0; "), "{combined:?}");
     }
 
     #[test]
-    fn a_jar_is_bounded() {
-        let many: Vec<String> = (0..limits::COOKIES * 3).map(|n| format!("c{n}={n}")).collect();
-        let many: Vec<&str> = many.iter().map(String::as_str).collect();
-        let kept = sent(&jar("http://a.test/", &many), "http://a.test/");
-        assert_eq!(kept.split("; ").count(), limits::COOKIES);
+    fn jar_limits_cookie_count_and_size() {
+        let cookies: Vec<String> = (0..limits::MAX_COOKIES * 3).map(|n| format!("c{n}={n}")).collect();
+        let cookies: Vec<&str> = cookies.iter().map(String::as_str).collect();
+        let header = cookie_header(&jar_with("http://a.test/", &cookies), "http://a.test/");
+        assert_eq!(header.split("; ").count(), limits::MAX_COOKIES);
 
-        let huge = format!("c={}", "x".repeat(limits::COOKIE_BYTES));
-        assert_eq!(sent(&jar("http://a.test/", &[&huge]), "http://a.test/"), "");
+        let oversized_cookie = format!("c={}", "x".repeat(limits::MAX_COOKIE_BYTES));
+        assert_eq!(cookie_header(&jar_with("http://a.test/", &[&oversized_cookie]), "http://a.test/"), "");
 
-        let large: Vec<String> = (0..limits::COOKIES)
-            .map(|n| format!("c{n}={}", "x".repeat(limits::COOKIE_BYTES - 10)))
+        let large_cookies: Vec<String> = (0..limits::MAX_COOKIES)
+            .map(|n| format!("c{n}={}", "x".repeat(limits::MAX_COOKIE_BYTES - 10)))
             .collect();
-        let large: Vec<&str> = large.iter().map(String::as_str).collect();
-        let kept = sent(&jar("http://a.test/", &large), "http://a.test/");
-        assert!(kept.len() <= limits::COOKIE_HEADER_BYTES + 256, "{}", kept.len());
+        let large_cookies: Vec<&str> = large_cookies.iter().map(String::as_str).collect();
+        let header = cookie_header(&jar_with("http://a.test/", &large_cookies), "http://a.test/");
+        assert!(header.len() <= limits::MAX_COOKIE_HEADER_BYTES + 256, "{}", header.len());
     }
 }

@@ -10,9 +10,9 @@
 //!
 //! To support a new coding, add a variant to [`ContentCoding`] and to [`DecoderStage`].
 
-use super::gunzip::Gunzip;
-use super::inflate::Inflate;
-use super::unbrotli::Unbrotli;
+use super::gunzip::GzipDecoder;
+use super::inflate::DeflateDecoder;
+use super::unbrotli::BrotliDecoder;
 use crate::probe::limits;
 use ::http::HeaderMap;
 use ::http::header::{CONTENT_ENCODING, CONTENT_TYPE};
@@ -24,34 +24,34 @@ use zstd::stream::write::Decoder as ZstdDecoder;
 /// Base-2 logarithm of the largest zstd window that a client must accept (RFC 9659).
 const ZSTD_WINDOW_LOG: u32 = 23;
 /// Size of the deflate window (RFC 1951, section 2).
-const INFLATE_WINDOW: usize = 32 * 1024;
+const INFLATE_WINDOW_BYTES: usize = 32 * 1024;
 /// Memory used by the zstd decoder, excluding its window.
-const ZSTD_STATE: usize = 160 * 1024;
+const ZSTD_STATE_BYTES: usize = 160 * 1024;
 
 /// Value of the `Accept-Encoding` request header.
-pub(super) const ACCEPTED: &str = "gzip, br, zstd";
+pub(super) const ACCEPTED_ENCODINGS: &str = "gzip, br, zstd";
 
 /// The body could not be decoded.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
-pub(super) struct Broken;
+pub(super) struct DecodeError;
 
 /// A content coding from RFC 9110, section 8.4.1, or the IANA registry.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
-enum Coding {
+enum ContentCoding {
     Gzip,
     Deflate,
     Brotli,
     Zstd,
 }
 
-impl Coding {
+impl ContentCoding {
     /// Returns the codings in the order they were applied, or an empty list if any is unknown.
-    fn all(headers: &HeaderMap) -> Vec<Self> {
+    fn from_headers(headers: &HeaderMap) -> Vec<Self> {
         let values = headers.get_all(CONTENT_ENCODING).iter();
-        let words = values.flat_map(|value| value.to_str().unwrap_or("?").split(','));
-        let words = words.map(|word| word.trim().to_ascii_lowercase());
-        let codings = words.filter(|word| !matches!(word.as_str(), "" | "identity")).map(|word| {
-            match word.as_str() {
+        let tokens = values.flat_map(|value| value.to_str().unwrap_or("?").split(','));
+        let tokens = tokens.map(|token| token.trim().to_ascii_lowercase());
+        let codings = tokens.filter(|token| !matches!(token.as_str(), "" | "identity")).map(|token| {
+            match token.as_str() {
                 "gzip" | "x-gzip" => Some(Self::Gzip),
                 "deflate" => Some(Self::Deflate),
                 "br" => Some(Self::Brotli),
@@ -64,70 +64,70 @@ impl Coding {
 }
 
 /// Incrementally decodes a response body.
-pub(super) struct Intake<'a> {
-    stage: Stage<'a>,
+pub(super) struct BodyDecoder<'a> {
+    stage: DecoderStage<'a>,
     /// Whether any data has been received. An empty body is valid regardless of its coding.
-    fed: bool,
+    has_input: bool,
 }
 
-enum Stage<'a> {
-    Plain(Outlet<'a>),
+enum DecoderStage<'a> {
+    Plain(BodySink<'a>),
     /// The body has too many codings.
-    Refused(Outlet<'a>),
-    Gzip(Box<Gunzip<Outlet<'a>>>),
-    Deflate(Box<Inflate<Outlet<'a>>>),
-    Brotli(Box<Unbrotli<Outlet<'a>>>),
-    Zstd(Box<ZstdDecoder<'static, Outlet<'a>>>),
+    Rejected(BodySink<'a>),
+    Gzip(Box<GzipDecoder<BodySink<'a>>>),
+    Deflate(Box<DeflateDecoder<BodySink<'a>>>),
+    Brotli(Box<BrotliDecoder<BodySink<'a>>>),
+    Zstd(Box<ZstdDecoder<'static, BodySink<'a>>>),
 }
 
 /// The destination of a decoder's output.
-enum Outlet<'a> {
+enum BodySink<'a> {
     Reader {
         reader: BodyReader<'a>,
         limit: usize,
     },
     /// Feeds the output to the decoder for the next coding.
-    Next {
-        stage: Box<Stage<'a>>,
+    NextStage {
+        stage: Box<DecoderStage<'a>>,
         bytes: usize,
     },
 }
 
-impl<'a> Outlet<'a> {
+impl<'a> BodySink<'a> {
     /// Returns a sink that accepts no data, for use with `mem::replace`.
-    fn closed() -> Self {
+    fn placeholder() -> Self {
         Self::Reader { reader: BodyReader::sample_only(), limit: 0 }
     }
 
     fn reader(&mut self) -> &mut BodyReader<'a> {
         match self {
             Self::Reader { reader, .. } => reader,
-            Self::Next { stage, .. } => stage.outlet().reader(),
+            Self::NextStage { stage, .. } => stage.sink_mut().reader(),
         }
     }
 
     /// Finishes the next decoder stage, if it has received any data.
     fn finish(&mut self) -> io::Result<()> {
         match self {
-            Self::Next { stage, bytes } if *bytes > 0 => stage.finish(),
+            Self::NextStage { stage, bytes } if *bytes > 0 => stage.finish(),
             _ => Ok(()),
         }
     }
 }
 
-impl Write for Outlet<'_> {
+impl Write for BodySink<'_> {
     fn write(&mut self, bytes: &[u8]) -> io::Result<usize> {
-        let taken = match self {
+        let accepted = match self {
             Self::Reader { reader, limit } => reader.push(bytes, *limit),
             // Limit intermediate output too, because it might never decode to any body bytes.
-            Self::Next { bytes: before, .. } if *before > limits::DECODED_BYTES => false,
-            Self::Next { stage, bytes: before } => {
-                *before = before.saturating_add(bytes.len());
+            Self::NextStage { bytes: total, .. } if *total > limits::MAX_INTERMEDIATE_BYTES => false,
+            Self::NextStage { stage, bytes: total } => {
+                *total = total.saturating_add(bytes.len());
                 stage.write(bytes)?;
                 true
             }
         };
-        if taken { Ok(bytes.len()) } else { Err(io::ErrorKind::QuotaExceeded.into()) }
+        if accepted { Ok(bytes.len()) } else { Err(io::ErrorKind::QuotaExceeded.into()) }
     }
 
     fn flush(&mut self) -> io::Result<()> {
@@ -135,21 +135,21 @@ impl Write for Outlet<'_> {
     }
 }
 
-impl<'a> Stage<'a> {
-    fn new(coding: Coding, outlet: Outlet<'a>) -> Self {
+impl<'a> DecoderStage<'a> {
+    fn new(coding: ContentCoding, sink: BodySink<'a>) -> Self {
         match coding {
-            Coding::Gzip => Self::Gzip(Box::new(Gunzip::new(outlet))),
-            Coding::Deflate => Self::Deflate(Box::new(Inflate::new(outlet))),
-            Coding::Brotli => Self::Brotli(Box::new(Unbrotli::new(outlet))),
-            Coding::Zstd => zstd(outlet),
+            ContentCoding::Gzip => Self::Gzip(Box::new(GzipDecoder::new(sink))),
+            ContentCoding::Deflate => Self::Deflate(Box::new(DeflateDecoder::new(sink))),
+            ContentCoding::Brotli => Self::Brotli(Box::new(BrotliDecoder::new(sink))),
+            ContentCoding::Zstd => zstd_stage(sink),
         }
     }
 
     fn write(&mut self, chunk: &[u8]) -> io::Result<()> {
         match self {
-            Self::Plain(outlet) => outlet.write_all(chunk),
-            Self::Refused(_) => Err(io::ErrorKind::Unsupported.into()),
-            Self::Gzip(decoder) => decoder.take(chunk, Outlet::closed),
+            Self::Plain(sink) => sink.write_all(chunk),
+            Self::Rejected(_) => Err(io::ErrorKind::Unsupported.into()),
+            Self::Gzip(decoder) => decoder.feed(chunk, BodySink::placeholder),
             Self::Deflate(decoder) => decoder.write_all(chunk),
             Self::Brotli(decoder) => decoder.write_all(chunk),
             Self::Zstd(decoder) => decoder.write_all(chunk),
@@ -158,18 +158,18 @@ impl<'a> Stage<'a> {
 
     fn finish(&mut self) -> io::Result<()> {
         match self {
-            Self::Plain(_) | Self::Refused(_) => Ok(()),
+            Self::Plain(_) | Self::Rejected(_) => Ok(()),
             Self::Gzip(decoder) => decoder.finish(),
             Self::Deflate(decoder) => decoder.finish(),
             Self::Brotli(decoder) => decoder.finish(),
             Self::Zstd(decoder) => decoder.do_finish(),
         }?;
-        self.outlet().finish()
+        self.sink_mut().finish()
     }
 
-    fn outlet(&mut self) -> &mut Outlet<'a> {
+    fn sink_mut(&mut self) -> &mut BodySink<'a> {
         match self {
-            Self::Plain(outlet) | Self::Refused(outlet) => outlet,
+            Self::Plain(sink) | Self::Rejected(sink) => sink,
             Self::Gzip(decoder) => decoder.get_mut(),
             Self::Deflate(decoder) => decoder.get_mut(),
             Self::Brotli(decoder) => decoder.get_mut(),
@@ -181,78 +181,78 @@ impl<'a> Stage<'a> {
     ///
     /// For zstd, only the written part of the window is counted, because untouched pages use no
     /// memory.
-    fn memory(&mut self) -> usize {
-        let decoded = usize::try_from(self.outlet().reader().bytes_read()).unwrap_or(usize::MAX);
-        let decoder = match self {
-            Self::Plain(_) | Self::Refused(_) => 0,
-            Self::Gzip(_) | Self::Deflate(_) => INFLATE_WINDOW,
-            Self::Brotli(decoder) => decoder.memory(),
-            Self::Zstd(_) => ZSTD_STATE.saturating_add(decoded),
+    fn memory_usage(&mut self) -> usize {
+        let decoded_bytes = usize::try_from(self.sink_mut().reader().bytes_read()).unwrap_or(usize::MAX);
+        let decoder_bytes = match self {
+            Self::Plain(_) | Self::Rejected(_) => 0,
+            Self::Gzip(_) | Self::Deflate(_) => INFLATE_WINDOW_BYTES,
+            Self::Brotli(decoder) => decoder.memory_usage(),
+            Self::Zstd(_) => ZSTD_STATE_BYTES.saturating_add(decoded_bytes),
         };
-        match self.outlet() {
-            Outlet::Next { stage, .. } => decoder.saturating_add(stage.memory()),
-            Outlet::Reader { .. } => decoder,
+        match self.sink_mut() {
+            BodySink::NextStage { stage, .. } => decoder_bytes.saturating_add(stage.memory_usage()),
+            BodySink::Reader { .. } => decoder_bytes,
         }
     }
 }
 
-impl<'a> Intake<'a> {
+impl<'a> BodyDecoder<'a> {
     /// Creates a decoder for the codings in `headers` that passes at most `limit` bytes to
     /// `reader`.
     pub(super) fn new(headers: &HeaderMap, reader: BodyReader<'a>, limit: usize) -> Self {
         let content_type = headers.get(CONTENT_TYPE).and_then(|value| value.to_str().ok());
         let reader = reader.with_content_type(content_type);
-        let mut stage = Stage::Plain(Outlet::Reader { reader, limit });
+        let mut stage = DecoderStage::Plain(BodySink::Reader { reader, limit });
 
-        let codings = Coding::all(headers);
-        if codings.len() > limits::CODINGS {
-            let outlet = mem::replace(stage.outlet(), Outlet::closed());
-            return Self { stage: Stage::Refused(outlet), fed: false };
+        let codings = ContentCoding::from_headers(headers);
+        if codings.len() > limits::MAX_CONTENT_CODINGS {
+            let sink = mem::replace(stage.sink_mut(), BodySink::placeholder());
+            return Self { stage: DecoderStage::Rejected(sink), has_input: false };
         }
 
         for coding in codings {
-            let outlet = match stage {
-                Stage::Plain(outlet) => outlet,
-                inner => Outlet::Next { stage: Box::new(inner), bytes: 0 },
+            let sink = match stage {
+                DecoderStage::Plain(sink) => sink,
+                inner => BodySink::NextStage { stage: Box::new(inner), bytes: 0 },
             };
-            stage = Stage::new(coding, outlet);
+            stage = DecoderStage::new(coding, sink);
         }
-        Self { stage, fed: false }
+        Self { stage, has_input: false }
     }
 
     /// Decodes `chunk`. Returns `Ok(false)` once the body exceeds the limit.
-    pub(super) fn take(&mut self, chunk: &[u8]) -> Result<bool, Broken> {
-        if let Stage::Plain(Outlet::Reader { reader, limit }) = &mut self.stage {
+    pub(super) fn feed(&mut self, chunk: &[u8]) -> Result<bool, DecodeError> {
+        if let DecoderStage::Plain(BodySink::Reader { reader, limit }) = &mut self.stage {
             return Ok(reader.push(chunk, *limit));
         }
-        self.fed |= !chunk.is_empty();
-        let written = self.stage.write(chunk);
-        self.unless_cut(written)
+        self.has_input |= !chunk.is_empty();
+        let result = self.stage.write(chunk);
+        self.ignore_limit_error(result)
     }
 
     /// Signals the end of the body, returning an error if the compressed stream is incomplete.
-    pub(super) fn finish(&mut self) -> Result<(), Broken> {
-        if !self.fed {
+    pub(super) fn finish(&mut self) -> Result<(), DecodeError> {
+        if !self.has_input {
             return Ok(());
         }
-        let finished = self.stage.finish();
-        self.unless_cut(finished).map(|_| ())
+        let result = self.stage.finish();
+        self.ignore_limit_error(result).map(|_| ())
     }
 
     /// Returns the memory used by the buffered body and the decoders, in bytes.
-    pub(super) fn memory(&mut self) -> usize {
-        let kept = self.stage.outlet().reader().memory_usage();
-        kept.saturating_add(self.stage.memory())
+    pub(super) fn memory_usage(&mut self) -> usize {
+        let buffered_bytes = self.stage.sink_mut().reader().memory_usage();
+        buffered_bytes.saturating_add(self.stage.memory_usage())
     }
 
     /// Returns the reader that holds the body decoded so far.
     pub(super) fn reader(&mut self) -> &BodyReader<'a> {
-        self.stage.outlet().reader()
+        self.stage.sink_mut().reader()
     }
 
     /// Consumes the decoder and returns the reader that holds the decoded body.
     pub(super) fn into_reader(mut self) -> BodyReader<'a> {
-        let reader = self.stage.outlet().reader();
+        let reader = self.stage.sink_mut().reader();
         let mut reader = mem::replace(reader, BodyReader::sample_only());
         reader.finish();
         reader
@@ -260,24 +260,24 @@ impl<'a> Intake<'a> {
 
     /// Converts a decoder's result, returning `Ok(false)` instead of an error if the body limit was
     /// reached.
-    fn unless_cut(&mut self, done: io::Result<()>) -> Result<bool, Broken> {
-        match done {
-            _ if self.stage.outlet().reader().is_truncated() => Ok(false),
+    fn ignore_limit_error(&mut self, result: io::Result<()>) -> Result<bool, DecodeError> {
+        match result {
+            _ if self.stage.sink_mut().reader().is_truncated() => Ok(false),
             Ok(()) => Ok(true),
-            Err(_) => Err(Broken),
+            Err(_) => Err(DecodeError),
         }
     }
 }
 
-fn zstd(outlet: Outlet<'_>) -> Stage<'_> {
+fn zstd_stage(sink: BodySink<'_>) -> DecoderStage<'_> {
     let raw = zstd::stream::raw::Decoder::new().and_then(|mut raw| {
         use zstd::zstd_safe::DParameter;
         raw.set_parameter(DParameter::WindowLogMax(ZSTD_WINDOW_LOG))?;
         Ok(raw)
     });
     match raw {
-        Ok(raw) => Stage::Zstd(Box::new(ZstdDecoder::with_decoder(outlet, raw))),
+        Ok(raw) => DecoderStage::Zstd(Box::new(ZstdDecoder::with_decoder(sink, raw))),
         // Leave the body undecoded if the decoder can't be allocated.
-        Err(_) => Stage::Plain(outlet),
+        Err(_) => DecoderStage::Plain(sink),
     }
 }

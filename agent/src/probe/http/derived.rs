@@ -9,25 +9,25 @@ use hyperverge_protocol::probes::websocket::as_http;
 ///
 /// Credentials, the client certificate and pins are inherited only if the origin matches. Fixed
 /// addresses are inherited only if the host matches.
-pub(in crate::probe) fn request_to(spec: &MonitorSpec, url: &str) -> MonitorSpec {
-    let mut call = MonitorSpec::http("request", url);
-    call.http = spec.http.shared();
-    call.tls = spec.tls.clone();
-    call.network = spec.network.clone();
+pub(in crate::probe) fn derive_request_spec(spec: &MonitorSpec, url: &str) -> MonitorSpec {
+    let mut derived = MonitorSpec::http("request", url);
+    derived.http = spec.http.shared();
+    derived.tls = spec.tls.clone();
+    derived.network = spec.network.clone();
 
-    let own = match spec.kind {
+    let monitor_url = match spec.kind {
         Kind::Websocket => as_http(&spec.target),
         _ => spec.target.clone(),
     };
-    let urls = parse_url(&own).ok().zip(parse_url(url).ok());
-    if urls.as_ref().is_none_or(|(own, url)| own.origin() != url.origin()) {
-        call.http.auth = None;
-        call.tls = tls::elsewhere(&spec.tls);
+    let urls = parse_url(&monitor_url).ok().zip(parse_url(url).ok());
+    if urls.as_ref().is_none_or(|(monitor_url, url)| monitor_url.origin() != url.origin()) {
+        derived.http.auth = None;
+        derived.tls = tls::cross_origin_options(&spec.tls);
     }
-    if urls.is_none_or(|(own, url)| own.host() != url.host()) {
-        call.network.addresses.clear();
+    if urls.is_none_or(|(monitor_url, url)| monitor_url.host() != url.host()) {
+        derived.network.addresses.clear();
     }
 
-    call.network.each_address = false;
-    call
+    derived.network.each_address = false;
+    derived
 }

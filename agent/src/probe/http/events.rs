@@ -1,10 +1,10 @@
 //! Reads a body incrementally, to measure the time to its first byte and to stop streams early.
 
 use super::HttpProbe;
-use super::decode::Intake;
+use super::decode::BodyDecoder;
 use super::exchange::Exchange;
 use crate::probe::ProbeContext;
-use crate::probe::budget::Share;
+use crate::probe::budget::Reservation;
 use crate::probe::deadline::Deadline;
 use crate::probe::failure::Failure;
 use ::http::header::CONTENT_TYPE;
@@ -16,91 +16,91 @@ use hyperverge_protocol::outcome::{Observation, Reason};
 /// A stream is evaluated after every chunk until this many bytes have been evaluated in total.
 /// After that, it is evaluated only when its size doubles, so that many tiny chunks don't take
 /// quadratic time.
-const EAGER_BYTES: usize = 8 * 1024 * 1024;
-const STREAM_TYPES: [&str; 4] =
+const EAGER_EVALUATION_BYTES: usize = 8 * 1024 * 1024;
+const STREAM_CONTENT_TYPES: [&str; 4] =
     ["text/event-stream", "application/x-ndjson", "application/jsonl", "application/stream+json"];
 
 impl HttpProbe {
     /// Like [`Exchange::read_body`], but times the first byte and stops reading a stream once the
     /// outcome is known. `metadata` is the response without its body.
-    pub(super) async fn read_watching(
+    pub(super) async fn read_body_incrementally(
         &self,
         exchange: &mut Exchange<'_>,
-        (intake, share): (&mut Intake<'_>, &mut Share<'_>),
-        (context, known): (&ProbeContext, ResponseData<'_>),
+        (decoder, reservation): (&mut BodyDecoder<'_>, &mut Reservation<'_>),
+        (context, metadata): (&ProbeContext, ResponseData<'_>),
         deadline: &mut Deadline<'_>,
-        seen: &mut Observation,
+        observation: &mut Observation,
     ) -> Result<(), Failure> {
-        let (mut spent, mut last_judged) = (0, 0);
+        let (mut evaluated_bytes, mut last_evaluated_len) = (0, 0);
         loop {
-            let chunk = match exchange.chunk(deadline).await {
+            let chunk = match exchange.next_chunk(deadline).await {
                 Ok(Some(chunk)) if chunk.is_empty() => continue,
                 Ok(Some(chunk)) => chunk,
-                Ok(None) => return intake.finish().map_err(|_| exchange.undecodable()),
+                Ok(None) => return decoder.finish().map_err(|_| exchange.decode_failure()),
                 Err(failure) if self.is_stream && failure.reason == Reason::TimeoutTransfer => {
-                    return self.at_timeout(failure, intake, (context, known), seen);
+                    return self.handle_stream_timeout(failure, decoder, (context, metadata), observation);
                 }
                 Err(failure) => return Err(failure),
             };
 
-            let took = seen.phases.total() + exchange.transfer(true).unwrap_or_default();
-            if let Some(http) = &mut seen.details_mut().http {
+            let elapsed = observation.phases.total() + exchange.transfer_time(true).unwrap_or_default();
+            if let Some(http) = &mut observation.details_mut().http {
                 http.first_byte_us
-                    .get_or_insert(u64::try_from(took.as_micros()).unwrap_or(u64::MAX));
+                    .get_or_insert(u64::try_from(elapsed.as_micros()).unwrap_or(u64::MAX));
             }
 
-            let has_room = intake.take(&chunk).map_err(|_| exchange.undecodable())?;
-            share.cover(intake.memory())?;
-            if !has_room {
+            let within_limit = decoder.feed(&chunk).map_err(|_| exchange.decode_failure())?;
+            reservation.grow_to(decoder.memory_usage())?;
+            if !within_limit {
                 return Ok(());
             }
 
-            let answer = ResponseData { values: known.values, ..intake.reader().response_data(known.headers) };
-            let bytes = answer.body.len();
-            let is_whole = self.judge.capture_options().body == BodyCapture::Buffer;
-            if !self.is_stream || (is_whole && spent > EAGER_BYTES && bytes < 2 * last_judged) {
+            let response = ResponseData { values: metadata.values, ..decoder.reader().response_data(metadata.headers) };
+            let body_len = response.body.len();
+            let needs_full_body = self.evaluator.capture_options().body == BodyCapture::Buffer;
+            if !self.is_stream || (needs_full_body && evaluated_bytes > EAGER_EVALUATION_BYTES && body_len < 2 * last_evaluated_len) {
                 continue;
             }
-            spent += bytes;
-            last_judged = bytes;
-            if self.judge.can_stop_reading(seen, &answer, context.0.time.unix_ms()) {
+            evaluated_bytes += body_len;
+            last_evaluated_len = body_len;
+            if self.evaluator.can_stop_reading(observation, &response, context.0.time.unix_ms()) {
                 return Ok(());
             }
         }
     }
 
     /// Evaluates a stream that timed out, so that the failure describes the unmet expectation.
-    fn at_timeout(
+    fn handle_stream_timeout(
         &self,
         timeout: Failure,
-        intake: &mut Intake<'_>,
-        (context, known): (&ProbeContext, ResponseData<'_>),
-        seen: &Observation,
+        decoder: &mut BodyDecoder<'_>,
+        (context, metadata): (&ProbeContext, ResponseData<'_>),
+        observation: &Observation,
     ) -> Result<(), Failure> {
-        let (reader, now_ms) = (intake.reader(), context.0.time.unix_ms());
-        let answer = ResponseData { values: known.values, ..reader.response_data(known.headers) };
+        let (reader, now_ms) = (decoder.reader(), context.0.time.unix_ms());
+        let response = ResponseData { values: metadata.values, ..reader.response_data(metadata.headers) };
         if reader.bytes_read() == 0 {
             let message = format!("the stream has sent nothing within {}", self.timeout);
             return Err(timeout.map_message(|_| message.into()));
         }
-        if self.judge.can_stop_reading(seen, &answer, now_ms) {
+        if self.evaluator.can_stop_reading(observation, &response, now_ms) {
             return Ok(());
         }
 
-        let judged = self.judge.evaluate(seen, &answer, now_ms);
-        judged
-            .map_err(|it| Failure::from(it).with_context(Context::Stream { timeout: self.timeout }))
+        let result = self.evaluator.evaluate(observation, &response, now_ms);
+        result
+            .map_err(|error| Failure::from(error).with_context(Context::Stream { timeout: self.timeout }))
     }
 }
 
 /// Adds a hint to set `http.stream` if the check timed out waiting for a stream to end.
-pub(super) fn with_advice(failure: Failure, head: &Parts, probe: &HttpProbe) -> Failure {
-    let declared = head.headers.get(CONTENT_TYPE).and_then(|it| it.to_str().ok());
-    let declared = declared.unwrap_or_default().to_ascii_lowercase();
-    let is_stream = STREAM_TYPES.iter().any(|it| declared.starts_with(it));
-    let can_be_set = !probe.is_stream && probe.step.is_none();
+pub(super) fn add_stream_hint(failure: Failure, head: &Parts, probe: &HttpProbe) -> Failure {
+    let content_type = head.headers.get(CONTENT_TYPE).and_then(|value| value.to_str().ok());
+    let content_type = content_type.unwrap_or_default().to_ascii_lowercase();
+    let is_stream = STREAM_CONTENT_TYPES.iter().any(|prefix| content_type.starts_with(prefix));
+    let hint_applies = !probe.is_stream && probe.step_name.is_none();
     match failure.reason {
-        Reason::TimeoutTransfer if is_stream && can_be_set => {
+        Reason::TimeoutTransfer if is_stream && hint_applies => {
             failure.followed_by("; for a stream that does not end, set `http.stream`")
         }
         _ => failure,

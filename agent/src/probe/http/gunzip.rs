@@ -15,19 +15,19 @@ use std::mem;
 const MAGIC: [u8; 2] = [0x1f, 0x8b];
 
 /// A gzip decoder that writes its output to `W`.
-pub(super) struct Gunzip<W: Write> {
+pub(super) struct GzipDecoder<W: Write> {
     member: GzDecoder<W>,
     /// Number of members started so far.
-    members: usize,
+    member_count: usize,
     /// Whether `member` is complete and valid.
-    complete: bool,
+    is_member_complete: bool,
     /// Bytes following a complete member, buffered until they can be compared with `MAGIC`.
-    after: Vec<u8>,
+    lookahead: Vec<u8>,
 }
 
-impl<W: Write> Gunzip<W> {
-    pub(super) fn new(outlet: W) -> Self {
-        Self { member: GzDecoder::new(outlet), members: 1, complete: false, after: Vec::new() }
+impl<W: Write> GzipDecoder<W> {
+    pub(super) fn new(writer: W) -> Self {
+        Self { member: GzDecoder::new(writer), member_count: 1, is_member_complete: false, lookahead: Vec::new() }
     }
 
     pub(super) fn get_mut(&mut self) -> &mut W {
@@ -36,31 +36,31 @@ impl<W: Write> Gunzip<W> {
 
     /// Decodes `chunk`. `placeholder` creates a temporary writer, which is needed to move the real
     /// writer to the next member's decoder.
-    pub(super) fn take(&mut self, mut chunk: &[u8], closed: fn() -> W) -> io::Result<()> {
+    pub(super) fn feed(&mut self, mut chunk: &[u8], placeholder: fn() -> W) -> io::Result<()> {
         while !chunk.is_empty() {
-            if !self.complete {
-                let taken = self.member.write(chunk)?;
-                chunk = &chunk[taken..];
-                if taken == 0 {
+            if !self.is_member_complete {
+                let consumed = self.member.write(chunk)?;
+                chunk = &chunk[consumed..];
+                if consumed == 0 {
                     self.finish()?;
                 }
                 continue;
             }
 
-            let wanted = MAGIC.len().saturating_sub(self.after.len()).min(chunk.len());
-            self.after.extend_from_slice(&chunk[..wanted]);
-            chunk = &chunk[wanted..];
-            if self.after == MAGIC {
-                if self.members == limits::GZIP_MEMBERS {
+            let len = MAGIC.len().saturating_sub(self.lookahead.len()).min(chunk.len());
+            self.lookahead.extend_from_slice(&chunk[..len]);
+            chunk = &chunk[len..];
+            if self.lookahead == MAGIC {
+                if self.member_count == limits::MAX_GZIP_MEMBERS {
                     return Err(io::ErrorKind::QuotaExceeded.into());
                 }
-                self.members += 1;
-                self.after.clear();
-                self.complete = false;
-                let outlet = mem::replace(self.member.get_mut(), closed());
-                self.member = GzDecoder::new(outlet);
+                self.member_count += 1;
+                self.lookahead.clear();
+                self.is_member_complete = false;
+                let writer = mem::replace(self.member.get_mut(), placeholder());
+                self.member = GzDecoder::new(writer);
                 self.member.write_all(&MAGIC)?;
-            } else if self.after.len() == MAGIC.len() {
+            } else if self.lookahead.len() == MAGIC.len() {
                 return Ok(());
             }
         }
@@ -69,9 +69,9 @@ impl<W: Write> Gunzip<W> {
 
     /// Signals the end of the input, returning an error if the current member is incomplete.
     pub(super) fn finish(&mut self) -> io::Result<()> {
-        if !self.complete {
+        if !self.is_member_complete {
             self.member.try_finish()?;
-            self.complete = true;
+            self.is_member_complete = true;
         }
         Ok(())
     }

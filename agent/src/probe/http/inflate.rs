@@ -7,58 +7,58 @@ use flate2::{Decompress, FlushDecompress, Status};
 use std::io::{self, Write};
 
 /// Size of the output buffer in bytes.
-const BUFFER: usize = 16 * 1024;
+const BUFFER_SIZE: usize = 16 * 1024;
 
 /// A deflate decoder that writes its output to `W`.
-pub(super) struct Inflate<W: Write> {
-    outlet: W,
+pub(super) struct DeflateDecoder<W: Write> {
+    writer: W,
     /// `None` until enough input has arrived to detect a zlib header. RFC 9110 requires the header,
     /// but some servers omit it.
     state: Option<Decompress>,
-    begun: Vec<u8>,
+    prefix: Vec<u8>,
     buffer: Vec<u8>,
-    ended: bool,
+    is_finished: bool,
 }
 
-impl<W: Write> Inflate<W> {
-    pub(super) fn new(outlet: W) -> Self {
-        let buffer = Vec::with_capacity(BUFFER);
-        Self { outlet, state: None, begun: Vec::new(), buffer, ended: false }
+impl<W: Write> DeflateDecoder<W> {
+    pub(super) fn new(writer: W) -> Self {
+        let buffer = Vec::with_capacity(BUFFER_SIZE);
+        Self { writer, state: None, prefix: Vec::new(), buffer, is_finished: false }
     }
 
     pub(super) fn get_mut(&mut self) -> &mut W {
-        &mut self.outlet
+        &mut self.writer
     }
 
     pub(super) fn write_all(&mut self, chunk: &[u8]) -> io::Result<()> {
         if self.state.is_some() {
-            return self.unpack(chunk);
+            return self.decompress(chunk);
         }
 
-        self.begun.extend_from_slice(chunk);
-        if self.begun.len() < 2 {
+        self.prefix.extend_from_slice(chunk);
+        if self.prefix.len() < 2 {
             return Ok(());
         }
-        let begun = std::mem::take(&mut self.begun);
-        self.state = Some(Decompress::new(has_zlib_header(&begun)));
-        self.unpack(&begun)
+        let prefix = std::mem::take(&mut self.prefix);
+        self.state = Some(Decompress::new(has_zlib_header(&prefix)));
+        self.decompress(&prefix)
     }
 
-    fn unpack(&mut self, mut chunk: &[u8]) -> io::Result<()> {
+    fn decompress(&mut self, mut chunk: &[u8]) -> io::Result<()> {
         let Some(state) = &mut self.state else { return Ok(()) };
-        while !self.ended {
+        while !self.is_finished {
             self.buffer.clear();
-            let before = state.total_in();
+            let total_in_before = state.total_in();
             let status = state.decompress_vec(chunk, &mut self.buffer, FlushDecompress::None)?;
-            let taken = usize::try_from(state.total_in() - before).unwrap_or(usize::MAX);
-            chunk = &chunk[taken.min(chunk.len())..];
-            self.outlet.write_all(&self.buffer)?;
-            self.ended = status == Status::StreamEnd;
+            let consumed = usize::try_from(state.total_in() - total_in_before).unwrap_or(usize::MAX);
+            chunk = &chunk[consumed.min(chunk.len())..];
+            self.writer.write_all(&self.buffer)?;
+            self.is_finished = status == Status::StreamEnd;
 
             if chunk.is_empty() && self.buffer.len() < self.buffer.capacity() {
                 break;
             }
-            if taken == 0 && self.buffer.is_empty() {
+            if consumed == 0 && self.buffer.is_empty() {
                 return Err(io::ErrorKind::InvalidData.into());
             }
         }
@@ -67,13 +67,13 @@ impl<W: Write> Inflate<W> {
 
     /// Signals the end of the input, returning an error if the stream is incomplete.
     pub(super) fn finish(&self) -> io::Result<()> {
-        if self.ended { Ok(()) } else { Err(io::ErrorKind::UnexpectedEof.into()) }
+        if self.is_finished { Ok(()) } else { Err(io::ErrorKind::UnexpectedEof.into()) }
     }
 }
 
 /// Returns `true` if `prefix` starts with a zlib header: the compression method is 8 and the first
 /// two bytes are a multiple of 31 (RFC 1950, section 2.2).
-fn has_zlib_header(begun: &[u8]) -> bool {
-    let [first, second, ..] = *begun else { return false };
+fn has_zlib_header(prefix: &[u8]) -> bool {
+    let [first, second, ..] = *prefix else { return false };
     first & 0x0f == 8 && u16::from_be_bytes([first, second]).is_multiple_of(31)
 }

@@ -8,7 +8,7 @@
 use super::stream::Stream;
 use crate::clock;
 use crate::probe::limits;
-use crate::probe::wire::Stamped;
+use crate::probe::wire::TimedStream;
 use std::io::{self, IoSlice};
 use std::pin::Pin;
 use std::sync::atomic::{AtomicBool, AtomicU64, Ordering::Relaxed};
@@ -20,22 +20,22 @@ use tokio::io::{AsyncRead, AsyncWrite, ReadBuf};
 /// Timings and byte counts shared between a stream and its exchange.
 #[derive(Debug)]
 pub(super) struct Meter {
-    began: Instant,
+    started_at: Instant,
     /// Time of the request's last write, in nanoseconds since `started_at` plus one. 0 means unset.
-    written: AtomicU64,
-    first_byte: AtomicU64,
-    last_byte: AtomicU64,
+    written_at: AtomicU64,
+    first_byte_at: AtomicU64,
+    last_byte_at: AtomicU64,
     head_bytes: AtomicU64,
     body_bytes: AtomicU64,
-    most_body_bytes: AtomicU64,
-    head_done: AtomicBool,
-    http1: AtomicBool,
+    max_body_bytes: AtomicU64,
+    headers_complete: AtomicBool,
+    is_http1: AtomicBool,
     error: Mutex<Option<io::Error>>,
 }
 
 /// The response exceeded the limit on raw bytes received.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, thiserror::Error)]
-pub(super) enum Endless {
+pub(super) enum ResponseTooLarge {
     #[error("the head of the answer does not end")]
     Head,
     /// The data after the headers is not body content or decodes to nothing. A real body would
@@ -47,46 +47,46 @@ pub(super) enum Endless {
 impl Meter {
     fn new() -> Self {
         Self {
-            began: clock::monotonic(),
-            written: AtomicU64::new(0),
-            first_byte: AtomicU64::new(0),
-            last_byte: AtomicU64::new(0),
+            started_at: clock::monotonic(),
+            written_at: AtomicU64::new(0),
+            first_byte_at: AtomicU64::new(0),
+            last_byte_at: AtomicU64::new(0),
             head_bytes: AtomicU64::new(0),
             body_bytes: AtomicU64::new(0),
-            most_body_bytes: AtomicU64::new(limits::BODY_PHASE_BYTES),
-            head_done: AtomicBool::new(false),
-            http1: AtomicBool::new(false),
+            max_body_bytes: AtomicU64::new(limits::MAX_BODY_PHASE_BYTES),
+            headers_complete: AtomicBool::new(false),
+            is_http1: AtomicBool::new(false),
             error: Mutex::new(None),
         }
     }
 
-    fn stamp(&self, at: Instant) -> u64 {
-        let nanos = at.saturating_duration_since(self.began).as_nanos();
+    fn encode_time(&self, at: Instant) -> u64 {
+        let nanos = at.saturating_duration_since(self.started_at).as_nanos();
         u64::try_from(nanos).unwrap_or(u64::MAX - 1) + 1
     }
 
-    fn moment(note: &AtomicU64) -> Option<Duration> {
-        note.load(Relaxed).checked_sub(1).map(Duration::from_nanos)
+    fn load_time(timestamp: &AtomicU64) -> Option<Duration> {
+        timestamp.load(Relaxed).checked_sub(1).map(Duration::from_nanos)
     }
 
     /// Marks the end of the headers, so that further data counts towards the body limit.
-    pub(super) fn end_head(&self) {
-        self.head_done.store(true, Relaxed);
+    pub(super) fn mark_headers_complete(&self) {
+        self.headers_complete.store(true, Relaxed);
     }
 
     /// Raises the limit on the data received after the headers by `bytes`.
-    pub(super) fn allow(&self, bytes: u64) {
-        self.most_body_bytes.fetch_add(bytes, Relaxed);
+    pub(super) fn raise_body_limit(&self, bytes: u64) {
+        self.max_body_bytes.fetch_add(bytes, Relaxed);
     }
 
     /// Returns `true` if any part of the response has been received.
-    pub(super) fn answered(&self) -> bool {
-        self.first_byte.load(Relaxed) > 0
+    pub(super) fn has_response(&self) -> bool {
+        self.first_byte_at.load(Relaxed) > 0
     }
 
     /// Returns `true` if the response starts with `HTTP/1`.
-    pub(super) fn speaks_http1(&self) -> bool {
-        self.http1.load(Relaxed)
+    pub(super) fn is_http1(&self) -> bool {
+        self.is_http1.load(Relaxed)
     }
 
     /// Takes the original read error. The HTTP libraries only preserve its kind.
@@ -94,74 +94,74 @@ impl Meter {
         self.error.lock().unwrap_or_else(PoisonError::into_inner).take()
     }
 
-    fn keep_error(&self, error: io::Error) -> io::Error {
+    fn store_error(&self, error: io::Error) -> io::Error {
         let kind = error.kind();
         *self.error.lock().unwrap_or_else(PoisonError::into_inner) = Some(error);
         kind.into()
     }
 
     /// Returns the time at which data was last received.
-    pub(super) fn last_read(&self) -> Option<Instant> {
-        Some(self.began + Self::moment(&self.last_byte)?)
+    pub(super) fn last_read_at(&self) -> Option<Instant> {
+        Some(self.started_at + Self::load_time(&self.last_byte_at)?)
     }
 
     /// Returns the time from the request's last byte to the response's first byte, or to now if
     /// there is no response yet.
-    pub(super) fn processing(&self) -> Option<Duration> {
-        let written = Self::moment(&self.written)?;
-        let until = Self::moment(&self.first_byte)
-            .unwrap_or_else(|| clock::monotonic().saturating_duration_since(self.began));
-        Some(until.saturating_sub(written))
+    pub(super) fn processing_time(&self) -> Option<Duration> {
+        let start = Self::load_time(&self.written_at)?;
+        let end = Self::load_time(&self.first_byte_at)
+            .unwrap_or_else(|| clock::monotonic().saturating_duration_since(self.started_at));
+        Some(end.saturating_sub(start))
     }
 
     /// Returns the time from the response's first byte to its last byte if `is_complete`, or
     /// otherwise to now.
-    pub(super) fn transfer(&self, over: bool) -> Option<Duration> {
-        let first = Self::moment(&self.first_byte)?;
-        let last = if over { Self::moment(&self.last_byte) } else { None };
-        let until =
-            last.unwrap_or_else(|| clock::monotonic().saturating_duration_since(self.began));
-        Some(until.saturating_sub(first))
+    pub(super) fn transfer_time(&self, is_complete: bool) -> Option<Duration> {
+        let start = Self::load_time(&self.first_byte_at)?;
+        let last_byte_at = if is_complete { Self::load_time(&self.last_byte_at) } else { None };
+        let end =
+            last_byte_at.unwrap_or_else(|| clock::monotonic().saturating_duration_since(self.started_at));
+        Some(end.saturating_sub(start))
     }
 
-    fn note_write(&self, written: Option<Instant>) {
-        if let Some(at) = written
-            && !self.answered()
+    fn record_write(&self, written_at: Option<Instant>) {
+        if let Some(at) = written_at
+            && !self.has_response()
         {
-            self.written.store(self.stamp(at), Relaxed);
+            self.written_at.store(self.encode_time(at), Relaxed);
         }
     }
 
-    fn note_read(
+    fn record_read(
         &self,
         bytes: &[u8],
-        arrived: Option<Instant>,
-        heads: &mut Heads,
+        received_at: Option<Instant>,
+        scanner: &mut HeaderScanner,
     ) -> io::Result<()> {
-        let came = self.stamp(arrived.unwrap_or_else(clock::monotonic));
-        self.last_byte.store(came, Relaxed);
-        if !bytes.is_empty() && !self.answered() {
-            self.first_byte.store(came, Relaxed);
+        let timestamp = self.encode_time(received_at.unwrap_or_else(clock::monotonic));
+        self.last_byte_at.store(timestamp, Relaxed);
+        if !bytes.is_empty() && !self.has_response() {
+            self.first_byte_at.store(timestamp, Relaxed);
             if bytes.starts_with(b"HTTP/1") {
-                self.http1.store(true, Relaxed);
-                heads.in_http1 = true;
+                self.is_http1.store(true, Relaxed);
+                scanner.is_http1 = true;
             }
         }
 
-        match heads.walk(bytes) {
-            Stands::Before | Stands::In { begun_here: false } => {}
-            Stands::In { begun_here: true } => self.first_byte.store(came, Relaxed),
-            Stands::Between => self.first_byte.store(0, Relaxed),
+        match scanner.scan(bytes) {
+            ScanState::Inactive | ScanState::InHeaders { just_started: false } => {}
+            ScanState::InHeaders { just_started: true } => self.first_byte_at.store(timestamp, Relaxed),
+            ScanState::AfterInterim => self.first_byte_at.store(0, Relaxed),
         }
 
-        let (count, most, endless) = if self.head_done.load(Relaxed) {
-            (&self.body_bytes, self.most_body_bytes.load(Relaxed), Endless::Body)
+        let (counter, limit, error) = if self.headers_complete.load(Relaxed) {
+            (&self.body_bytes, self.max_body_bytes.load(Relaxed), ResponseTooLarge::Body)
         } else {
-            (&self.head_bytes, limits::HEAD_PHASE_BYTES, Endless::Head)
+            (&self.head_bytes, limits::MAX_HEADER_PHASE_BYTES, ResponseTooLarge::Head)
         };
-        let before = count.fetch_add(bytes.len() as u64, Relaxed);
-        if before + bytes.len() as u64 > most {
-            return Err(io::Error::new(io::ErrorKind::InvalidData, endless));
+        let previous = counter.fetch_add(bytes.len() as u64, Relaxed);
+        if previous + bytes.len() as u64 > limit {
+            return Err(io::Error::new(io::ErrorKind::InvalidData, error));
         }
         Ok(())
     }
@@ -169,102 +169,102 @@ impl Meter {
 
 /// Scans HTTP/1 response headers to find where the final (non-1xx) response starts.
 #[derive(Debug, Default)]
-struct Heads {
-    in_http1: bool,
+struct HeaderScanner {
+    is_http1: bool,
     /// Byte offset within the current header block.
-    at: usize,
+    offset: usize,
     /// Whether the current line is empty so far.
-    blank: bool,
+    is_line_blank: bool,
     /// Whether the current header block belongs to the final response.
     is_final: bool,
 }
 
 /// The scanner's position after a read.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
-enum Stands {
+enum ScanState {
     /// Nothing was scanned, because the response isn't HTTP/1 or the final response has already
     /// started.
-    Before,
+    Inactive,
     /// The read ended inside a header block.
-    In { begun_here: bool },
+    InHeaders { just_started: bool },
     /// The read ended exactly at the end of an interim response.
-    Between,
+    AfterInterim,
 }
 
 /// Offset of the status code's first digit, which follows `HTTP/1.1 `.
-const STATUS_AT: usize = 9;
+const STATUS_CODE_OFFSET: usize = 9;
 
-impl Heads {
-    fn walk(&mut self, bytes: &[u8]) -> Stands {
-        if !self.in_http1 || self.is_final || bytes.is_empty() {
-            return Stands::Before;
+impl HeaderScanner {
+    fn scan(&mut self, bytes: &[u8]) -> ScanState {
+        if !self.is_http1 || self.is_final || bytes.is_empty() {
+            return ScanState::Inactive;
         }
 
-        let mut begun_here = false;
+        let mut just_started = false;
         for byte in bytes {
-            begun_here |= self.at == 0;
-            match (self.at, byte) {
-                (STATUS_AT, status) if *status != b'1' => {
+            just_started |= self.offset == 0;
+            match (self.offset, byte) {
+                (STATUS_CODE_OFFSET, status) if *status != b'1' => {
                     self.is_final = true;
-                    return Stands::In { begun_here };
+                    return ScanState::InHeaders { just_started };
                 }
-                (at, b'\n') if at > STATUS_AT && self.blank => {
-                    self.at = 0;
-                    self.blank = false;
-                    begun_here = false;
+                (offset, b'\n') if offset > STATUS_CODE_OFFSET && self.is_line_blank => {
+                    self.offset = 0;
+                    self.is_line_blank = false;
+                    just_started = false;
                     continue;
                 }
-                (_, b'\n') => self.blank = true,
+                (_, b'\n') => self.is_line_blank = true,
                 (_, b'\r') => {}
-                _ => self.blank = false,
+                _ => self.is_line_blank = false,
             }
-            self.at += 1;
+            self.offset += 1;
         }
 
-        if self.at == 0 { Stands::Between } else { Stands::In { begun_here } }
+        if self.offset == 0 { ScanState::AfterInterim } else { ScanState::InHeaders { just_started } }
     }
 }
 
 /// A stream that records its reads and writes in a `Meter`.
 #[derive(Debug)]
-pub(super) struct Metered {
+pub(super) struct MeteredStream {
     stream: Stream,
-    heads: Heads,
+    scanner: HeaderScanner,
     meter: Arc<Meter>,
 }
 
-impl Metered {
+impl MeteredStream {
     pub(super) fn new(stream: Stream) -> (Self, Arc<Meter>) {
         let meter = Arc::new(Meter::new());
-        (Self { stream, heads: Heads::default(), meter: Arc::clone(&meter) }, meter)
+        (Self { stream, scanner: HeaderScanner::default(), meter: Arc::clone(&meter) }, meter)
     }
 }
 
-impl AsyncRead for Metered {
+impl AsyncRead for MeteredStream {
     fn poll_read(
         mut self: Pin<&mut Self>,
         cx: &mut Context<'_>,
         buffer: &mut ReadBuf<'_>,
     ) -> Poll<io::Result<()>> {
-        let before = buffer.filled().len();
+        let filled_before = buffer.filled().len();
         let this = &mut *self;
         let read = ready!(Pin::new(&mut this.stream).poll_read(cx, buffer));
-        let noted = read.and_then(|()| {
-            let (came, at) = (&buffer.filled()[before..], this.stream.arrived());
-            this.meter.note_read(came, at, &mut this.heads)
+        let result = read.and_then(|()| {
+            let (received, received_at) = (&buffer.filled()[filled_before..], this.stream.last_received_at());
+            this.meter.record_read(received, received_at, &mut this.scanner)
         });
-        Poll::Ready(noted.map_err(|error| this.meter.keep_error(error)))
+        Poll::Ready(result.map_err(|error| this.meter.store_error(error)))
     }
 }
 
-impl AsyncWrite for Metered {
+impl AsyncWrite for MeteredStream {
     fn poll_write(
         mut self: Pin<&mut Self>,
         cx: &mut Context<'_>,
         bytes: &[u8],
     ) -> Poll<io::Result<usize>> {
         let written = ready!(Pin::new(&mut self.stream).poll_write(cx, bytes));
-        self.meter.note_write(self.stream.written());
+        self.meter.record_write(self.stream.last_written_at());
         Poll::Ready(written)
     }
 
@@ -274,7 +274,7 @@ impl AsyncWrite for Metered {
         slices: &[IoSlice<'_>],
     ) -> Poll<io::Result<usize>> {
         let written = ready!(Pin::new(&mut self.stream).poll_write_vectored(cx, slices));
-        self.meter.note_write(self.stream.written());
+        self.meter.record_write(self.stream.last_written_at());
         Poll::Ready(written)
     }
 
@@ -296,23 +296,23 @@ mod tests {
     use super::*;
 
     #[test]
-    fn an_interim_answer_is_told_from_the_final_one() {
-        let begun = Stands::In { begun_here: true };
-        let further = Stands::In { begun_here: false };
-        for (reads, stands) in [
-            (&["HTTP/1.1 200 OK\r\n", "A: b\r\n\r\n"][..], &[begun, Stands::Before][..]),
-            (&["HTTP/1.1 100 Go\r\n\r\n", "HTTP/1.1 200"], &[Stands::Between, begun]),
-            (&["HTTP/1.1 100 Go\r\n\r\nHTTP/1.1 2"], &[begun]),
-            (&["HTTP/1.1 103 E\nLink: x\n", "\n", "H"], &[begun, Stands::Between, begun]),
+    fn scanner_distinguishes_interim_from_final_response() {
+        let started = ScanState::InHeaders { just_started: true };
+        let continued = ScanState::InHeaders { just_started: false };
+        for (reads, expected) in [
+            (&["HTTP/1.1 200 OK\r\n", "A: b\r\n\r\n"][..], &[started, ScanState::Inactive][..]),
+            (&["HTTP/1.1 100 Go\r\n\r\n", "HTTP/1.1 200"], &[ScanState::AfterInterim, started]),
+            (&["HTTP/1.1 100 Go\r\n\r\nHTTP/1.1 2"], &[started]),
+            (&["HTTP/1.1 103 E\nLink: x\n", "\n", "H"], &[started, ScanState::AfterInterim, started]),
             (
                 &["HTTP/1.1", " 103 E\r\nA: b", "\r\n\r", "\n"],
-                &[begun, further, further, Stands::Between],
+                &[started, continued, continued, ScanState::AfterInterim],
             ),
         ] {
-            let mut heads = Heads { in_http1: true, ..Heads::default() };
-            let seen: Vec<Stands> = reads.iter().map(|read| heads.walk(read.as_bytes())).collect();
-            assert_eq!(seen, stands, "{reads:?}");
+            let mut scanner = HeaderScanner { is_http1: true, ..HeaderScanner::default() };
+            let states: Vec<ScanState> = reads.iter().map(|read| scanner.scan(read.as_bytes())).collect();
+            assert_eq!(states, expected, "{reads:?}");
         }
-        assert_eq!(Heads::default().walk(b"HTTP/1.1 100 Go\r\n\r\n"), Stands::Before);
+        assert_eq!(HeaderScanner::default().scan(b"HTTP/1.1 100 Go\r\n\r\n"), ScanState::Inactive);
     }
 }

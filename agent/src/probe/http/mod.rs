@@ -27,16 +27,16 @@ mod tunnel;
 mod unbrotli;
 mod way;
 
-pub(super) use derived::request_to;
-pub(super) use placeholders::RequestText;
-pub(super) use session::{LastAnswer, Session};
+pub(super) use derived::derive_request_spec;
+pub(super) use placeholders::RawRequest;
+pub(super) use session::{CapturedResponse, Session};
 pub(super) use stream::Stream;
 pub(super) use tunnel::Tunnel;
 
 use super::auth::Credentials;
 use super::deadline::{Deadline, timed};
 use super::failure::Failure;
-use super::{CheckId, Ended, Probe, ProbeContext};
+use super::{CheckId, ProbeOutput, Probe, ProbeContext};
 use ::http::HeaderValue;
 use ::http::response::Parts;
 use hyperverge_agent_core::judge::Evaluator;
@@ -45,137 +45,137 @@ use hyperverge_protocol::egress::UrlPrefix;
 use hyperverge_protocol::monitor::{HttpOptions, MonitorSpec};
 use hyperverge_protocol::outcome::{Observation, Reason};
 use redirect::Hop;
-use request::Template;
+use request::RequestTemplate;
 use std::sync::Arc;
 use target::Target;
-use way::Way;
+use way::Connector;
 
 /// A probe that sends an HTTP request and evaluates the response.
 #[derive(Debug)]
 pub struct HttpProbe {
-    own: Aim,
+    request: PreparedRequest,
     /// The request before placeholder substitution, or `None` if placeholders are disabled.
-    text: Option<Box<RequestText>>,
-    way: Way,
-    judge: Evaluator,
+    raw_request: Option<Box<RawRequest>>,
+    connector: Connector,
+    evaluator: Evaluator,
     timeout: Span,
-    redirects: u8,
+    max_redirects: u8,
     redirects_within: Option<Box<UrlPrefix>>,
     body_limit: usize,
     is_stream: bool,
     measures_first_byte: bool,
     credentials: Option<Box<Credentials>>,
     /// The step's name, if this request is part of a flow.
-    step: Option<Box<str>>,
+    step_name: Option<Box<str>>,
     node_header: Option<String>,
 }
 
 /// A request template together with its initial target.
 #[derive(Debug)]
-pub(in crate::probe) struct Aim {
-    first: Hop,
-    template: Template,
+pub(in crate::probe) struct PreparedRequest {
+    first_hop: Hop,
+    template: RequestTemplate,
 }
 
-impl Aim {
+impl PreparedRequest {
     fn new(context: &ProbeContext, target: Target, options: &HttpOptions) -> Self {
-        let first = Hop::first(Arc::new(target), options.method);
-        Self { first, template: Template::new(options, &context.0.plain_headers) }
+        let first_hop = Hop::first(Arc::new(target), options.method);
+        Self { first_hop, template: RequestTemplate::new(options, &context.0.default_headers) }
     }
 }
 
 impl Probe for HttpProbe {
     fn prepare(context: &ProbeContext, spec: &MonitorSpec) -> Result<Self, Failure> {
-        let sent = spec.http.expand_graphql();
+        let effective_options = spec.http.expand_graphql();
         // Exclude credentials from placeholder substitution, because a password may contain `{{`.
-        let options = || HttpOptions { auth: None, ..HttpOptions::clone(&sent) };
-        let text = || Box::new(RequestText { url: spec.target.clone(), options: options() });
-        let within = spec.http.redirects_within.as_deref().map(str::parse::<UrlPrefix>);
-        let within = within.transpose().map_err(|rule| {
-            Failure::unsupported(Reason::UnsupportedSpec, format!("http.redirects_within {rule}"))
+        let options = || HttpOptions { auth: None, ..HttpOptions::clone(&effective_options) };
+        let raw_request = || Box::new(RawRequest { url: spec.target.clone(), options: options() });
+        let redirect_prefix = spec.http.redirects_within.as_deref().map(str::parse::<UrlPrefix>);
+        let redirect_prefix = redirect_prefix.transpose().map_err(|error| {
+            Failure::unsupported(Reason::UnsupportedSpec, format!("http.redirects_within {error}"))
         })?;
 
         Ok(Self {
-            own: Aim::new(context, Target::parse(context, &spec.target, "target")?, &sent),
-            text: spec.http.placeholders.then(text),
-            way: Way::new(context, spec)?,
-            judge: Evaluator::new(spec).map_err(|problem| {
-                Failure::unsupported(Reason::UnsupportedSpec, problem.to_string())
+            request: PreparedRequest::new(context, Target::parse(context, &spec.target, "target")?, &effective_options),
+            raw_request: spec.http.placeholders.then(raw_request),
+            connector: Connector::new(context, spec)?,
+            evaluator: Evaluator::new(spec).map_err(|error| {
+                Failure::unsupported(Reason::UnsupportedSpec, error.to_string())
             })?,
             timeout: spec.timeout(),
-            redirects: spec.http.redirects,
-            redirects_within: within.map(Box::new),
+            max_redirects: spec.http.redirects,
+            redirects_within: redirect_prefix.map(Box::new),
             body_limit: spec.http.body_limit as usize,
             is_stream: spec.http.stream,
             measures_first_byte: spec.measures_first_byte(),
             credentials: Credentials::new(context, spec)?,
-            step: spec.flow.steps.first().map(|step| step.name.as_str().into()),
+            step_name: spec.flow.steps.first().map(|step| step.name.as_str().into()),
             node_header: spec.http.node_header.clone(),
         })
     }
 
-    async fn run(&self, context: &ProbeContext, check: &CheckId<'_>) -> Ended {
-        let text = self.text.as_deref();
+    async fn run(&self, context: &ProbeContext, check: &CheckId<'_>) -> ProbeOutput {
+        let raw_request = self.raw_request.as_deref();
         let mut session =
-            if text.is_some() { Session::with_id() } else { Session::default() }.within(context);
-        let ended = timed!(self.timeout, |deadline, seen| {
-            self.ask_with(context, check, text, &mut session, &mut deadline, &mut seen).await
+            if raw_request.is_some() { Session::with_uuid() } else { Session::default() }.configure_preview(context);
+        let output = timed!(self.timeout, |deadline, observation| {
+            self.send_with_placeholders(context, check, raw_request, &mut session, &mut deadline, &mut observation).await
         });
-        session.end(ended)
+        session.finish(output)
     }
 }
 
 impl HttpProbe {
     /// Like [`Self::send`], but first fills in the request's placeholders from `session`.
-    pub(in crate::probe) async fn ask_with(
+    pub(in crate::probe) async fn send_with_placeholders(
         &self,
         context: &ProbeContext,
         check: &CheckId<'_>,
-        text: Option<&RequestText>,
+        raw_request: Option<&RawRequest>,
         session: &mut Session,
         deadline: &mut Deadline<'_>,
-        seen: &mut Observation,
+        observation: &mut Observation,
     ) -> Result<(), Failure> {
-        let aim = text.map(|text| self.aim(context, text, session)).transpose()?;
-        self.ask(context, check, aim.as_deref(), session, deadline, seen).await
+        let request = raw_request.map(|raw| self.prepare_request(context, raw, session)).transpose()?;
+        self.send(context, check, request.as_deref(), session, deadline, observation).await
     }
 
-    fn aim(
+    fn prepare_request(
         &self,
         context: &ProbeContext,
-        text: &RequestText,
+        raw_request: &RawRequest,
         session: &Session,
-    ) -> Result<Box<Aim>, Failure> {
+    ) -> Result<Box<PreparedRequest>, Failure> {
         let now_ms = context.0.time.unix_ms();
-        let value = |name: &str| session.value(name, now_ms);
-        if !text.fits(value) {
-            let most = placeholders::FILLED_BYTES;
-            let message = format!("the values of its placeholders add more than {most} bytes");
+        let lookup = |name: &str| session.placeholder_value(name, now_ms);
+        if !raw_request.is_within_size_limit(lookup) {
+            let max_bytes = placeholders::MAX_SUBSTITUTED_BYTES;
+            let message = format!("the values of its placeholders add more than {max_bytes} bytes");
             return Err(Failure::unsupported(Reason::UnsupportedSpec, message));
         }
 
-        let RequestText { url, options } = text.filled(value);
-        let url = session.link.clone().unwrap_or(url);
-        let Aim { first, template } =
-            Aim::new(context, Target::parse(context, &url, "its URL")?, &options);
+        let RawRequest { url, options } = raw_request.fill_placeholders(lookup);
+        let url = session.url_override.clone().unwrap_or(url);
+        let PreparedRequest { first_hop, template } =
+            PreparedRequest::new(context, Target::parse(context, &url, "its URL")?, &options);
 
         // Fall back to the monitor's credentials if the request doesn't specify any.
-        let template = match text.options.auth {
-            None if !text
+        let template = match raw_request.options.auth {
+            None if !raw_request
                 .options
                 .headers
                 .keys()
-                .any(|it| it.eq_ignore_ascii_case("authorization")) =>
+                .any(|name| name.eq_ignore_ascii_case("authorization")) =>
             {
-                template.with_authorization_of(&self.own.template)
+                template.inherit_authorization(&self.request.template)
             }
             _ => template,
         };
-        Ok(Box::new(Aim { first, template }))
+        Ok(Box::new(PreparedRequest { first_hop, template }))
     }
 
     /// Appends the responding server's name to the failure message, if `http.node_header` is set.
-    fn with_node(&self, failure: Failure, head: &Parts) -> Failure {
+    fn annotate_with_node(&self, failure: Failure, head: &Parts) -> Failure {
         let value = self.node_header.as_deref().and_then(|name| head.headers.get(name));
         let Some(value) = value.filter(|value| !value.is_empty()) else { return failure };
         failure.map_message(|message| message.with_node(&String::from_utf8_lossy(value.as_bytes())))
@@ -183,7 +183,7 @@ impl HttpProbe {
 }
 
 /// Returns the response headers as name and value strings.
-fn listed(head: &Parts) -> Vec<(String, String)> {
-    let text = |value: &HeaderValue| String::from_utf8_lossy(value.as_bytes()).into_owned();
-    head.headers.iter().map(|(name, value)| (name.as_str().to_owned(), text(value))).collect()
+fn header_pairs(head: &Parts) -> Vec<(String, String)> {
+    let to_string = |value: &HeaderValue| String::from_utf8_lossy(value.as_bytes()).into_owned();
+    head.headers.iter().map(|(name, value)| (name.as_str().to_owned(), to_string(value))).collect()
 }

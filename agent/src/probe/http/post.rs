@@ -1,13 +1,13 @@
 //! A minimal HTTP/2 POST client for use by other probes.
 
-use super::exchange::{Exchange, version};
+use super::exchange::{Exchange, version_str};
 use super::stream::Stream;
 use super::target::Target;
 use crate::probe::ProbeContext;
 use crate::probe::deadline::Deadline;
-use crate::probe::dial::add;
+use crate::probe::dial::add_duration;
 use crate::probe::failure::Failure;
-use crate::probe::wire::Wire;
+use crate::probe::wire::TimedTcpStream;
 use ::http::header::{ACCEPT, CONTENT_LENGTH, CONTENT_TYPE, USER_AGENT};
 use ::http::{HeaderValue, Method, Request, StatusCode};
 use bytes::Bytes;
@@ -18,11 +18,11 @@ use url::Url;
 
 /// A URL that POST requests can be sent to.
 #[derive(Debug)]
-pub(in crate::probe) struct Resource(Target);
+pub(in crate::probe) struct PostEndpoint(Target);
 
 /// The parameters of a POST request.
 #[derive(Debug)]
-pub(in crate::probe) struct Post {
+pub(in crate::probe) struct PostRequest {
     /// Media type of both the request body and the expected response.
     pub(in crate::probe) media_type: &'static str,
     pub(in crate::probe) body: Vec<u8>,
@@ -32,30 +32,30 @@ pub(in crate::probe) struct Post {
 
 /// The response to a POST request.
 #[derive(Debug)]
-pub(in crate::probe) struct Posted {
+pub(in crate::probe) struct PostResponse {
     pub(in crate::probe) status: StatusCode,
     pub(in crate::probe) media_type: Option<HeaderValue>,
     /// The response body, which may exceed [`PostRequest::limit`] by at most one chunk.
     pub(in crate::probe) body: Vec<u8>,
 }
 
-impl Resource {
+impl PostEndpoint {
     /// Creates an endpoint for `url`, which must have been validated by `parse_url`.
     pub(in crate::probe) fn new(url: Url, egress: &EgressPolicy) -> Result<Self, Failure> {
-        let unusable = |rule: &str| Failure::unsupported(Reason::UnsupportedSpec, rule);
-        Target::new(url, egress).map(Self).map_err(|error| error.into_failure(unusable))
+        let invalid = |rule: &str| Failure::unsupported(Reason::UnsupportedSpec, rule);
+        Target::new(url, egress).map(Self).map_err(|error| error.into_failure(invalid))
     }
 
     /// Sends the request over `stream`, which must have negotiated HTTP/2.
     pub(in crate::probe) async fn post(
         &self,
         context: &ProbeContext,
-        stream: TlsStream<Wire>,
-        post: Post,
+        stream: TlsStream<TimedTcpStream>,
+        post: PostRequest,
         deadline: &mut Deadline<'_>,
-        seen: &mut Observation,
-    ) -> Result<Posted, Failure> {
-        let Post { media_type, body, limit } = post;
+        observation: &mut Observation,
+    ) -> Result<PostResponse, Failure> {
+        let PostRequest { media_type, body, limit } = post;
         let media_type = HeaderValue::from_static(media_type);
         let mut request = Request::new(Bytes::new());
         *request.method_mut() = Method::POST;
@@ -68,31 +68,31 @@ impl Resource {
         *request.body_mut() = body.into();
 
         let mut exchange = Exchange::http2(Stream::Tls(Box::new(stream)), &self.0);
-        let sent = exchange.send(request, deadline).await;
-        add(&mut seen.phases.processing, exchange.processing());
-        let head = sent?;
-        seen.status = Some(head.status.as_u16());
-        seen.details_mut().http =
-            Some(HttpFacts { version: version(&head).to_owned(), ..HttpFacts::default() });
+        let result = exchange.send(request, deadline).await;
+        add_duration(&mut observation.phases.processing, exchange.processing_time());
+        let head = result?;
+        observation.status = Some(head.status.as_u16());
+        observation.details_mut().http =
+            Some(HttpFacts { version: version_str(&head).to_owned(), ..HttpFacts::default() });
 
-        let mut answer = Vec::new();
-        let read = loop {
-            match exchange.chunk(deadline).await {
-                Ok(Some(chunk)) => answer.extend_from_slice(&chunk),
+        let mut response_body = Vec::new();
+        let read_result = loop {
+            match exchange.next_chunk(deadline).await {
+                Ok(Some(chunk)) => response_body.extend_from_slice(&chunk),
                 Ok(None) => break Ok(()),
                 Err(failure) => break Err(failure),
             }
-            if answer.len() > limit {
+            if response_body.len() > limit {
                 break Ok(());
             }
         };
-        add(&mut seen.phases.transfer, exchange.transfer(read.is_ok()));
-        read?;
+        add_duration(&mut observation.phases.transfer, exchange.transfer_time(read_result.is_ok()));
+        read_result?;
 
-        Ok(Posted {
+        Ok(PostResponse {
             status: head.status,
             media_type: head.headers.get(CONTENT_TYPE).cloned(),
-            body: answer,
+            body: response_body,
         })
     }
 }

@@ -20,7 +20,7 @@ use super::target::Target;
 use crate::clock;
 use crate::probe::ProbeContext;
 use crate::probe::deadline::{Deadline, Phase};
-use crate::probe::dial::{add, dial, secure, since};
+use crate::probe::dial::{add_duration, dial, handshake_tls, elapsed_since};
 use crate::probe::endpoint::server_name;
 use crate::probe::failure::Failure;
 use crate::probe::limits;
@@ -40,27 +40,27 @@ use url::Host;
 pub(super) struct Proxy {
     destination: Destination,
     port: u16,
-    speaks: Speaks,
+    protocol: ProxyProtocol,
     /// The route to the proxy.
     route: Route,
     /// The proxy's host and port, for use in failure messages.
-    shown: String,
+    display_name: String,
     /// Whether the proxy comes from the agent's `[egress]` settings rather than from the monitor.
-    is_of_host: bool,
+    is_host_proxy: bool,
     /// Whether to tunnel plaintext targets too, which is needed for protocols other than HTTP/1.
-    always_tunnels: bool,
+    force_tunnel: bool,
 }
 
 #[derive(Debug)]
-enum Speaks {
-    Http { secure: Option<(TlsClient, ServerName<'static>)>, authorization: Option<HeaderValue> },
-    Socks5 { credentials: Option<Secret> },
+enum ProxyProtocol {
+    Http { tls: Option<(TlsClient, ServerName<'static>)>, authorization: Option<HeaderValue> },
+    Socks5 { credentials: Option<SocksCredentials> },
 }
 
 /// A SOCKS5 username and password.
-struct Secret(String, String);
+struct SocksCredentials(String, String);
 
-impl std::fmt::Debug for Secret {
+impl std::fmt::Debug for SocksCredentials {
     fn fmt(&self, f: &mut std::fmt::Formatter<'_>) -> std::fmt::Result {
         f.write_str("Secret")
     }
@@ -69,75 +69,75 @@ impl std::fmt::Debug for Secret {
 impl Proxy {
     /// Creates a proxy from a monitor's `http.proxy` URL. `route` is the route for hosts other than
     /// the target.
-    pub(super) fn new(context: &ProbeContext, text: &str, route: Route) -> Result<Self, Failure> {
-        Self::of(context, parse_proxy(text).map_err(|rule| refuse(&rule.to_string()))?, route)
+    pub(super) fn new(context: &ProbeContext, url: &str, route: Route) -> Result<Self, Failure> {
+        Self::from_config(context, parse_proxy(url).map_err(|error| invalid_proxy(&error.to_string()))?, route)
     }
 
     /// Creates a proxy from the agent's `[egress]` settings.
-    pub(super) fn of_host(context: &ProbeContext, proxy: &egress::Proxy) -> Result<Self, Failure> {
-        Ok(Self { is_of_host: true, ..Self::of(context, proxy.clone(), Route::to_own_proxy())? })
+    pub(super) fn from_host_config(context: &ProbeContext, proxy: &egress::Proxy) -> Result<Self, Failure> {
+        Ok(Self { is_host_proxy: true, ..Self::from_config(context, proxy.clone(), Route::for_host_proxy())? })
     }
 
-    fn of(context: &ProbeContext, proxy: egress::Proxy, route: Route) -> Result<Self, Failure> {
+    fn from_config(context: &ProbeContext, proxy: egress::Proxy, route: Route) -> Result<Self, Failure> {
         let destination = route
             .policy(context)
             .check_url_host(&proxy.url)
             .map_err(|rule| Failure::policy(Reason::PolicyAddress, &rule))?;
-        let host = proxy.url.host().ok_or_else(|| refuse("must name a host"))?;
-        let shown = format!("{host}:{}", proxy.port);
+        let host = proxy.url.host().ok_or_else(|| invalid_proxy("must name a host"))?;
+        let display_name = format!("{host}:{}", proxy.port);
 
-        let secure = match proxy.scheme {
+        let tls = match proxy.scheme {
             ProxyScheme::Https => {
                 let client = context.0.tls.client(&TlsOptions::default(), true, alpn::HTTP_1)?;
                 let name = server_name(&host);
-                Some((client, name.ok_or_else(|| refuse("must name a host TLS can verify"))?))
+                Some((client, name.ok_or_else(|| invalid_proxy("must name a host TLS can verify"))?))
             }
             ProxyScheme::Http | ProxyScheme::Socks5 => None,
         };
-        let speaks = match proxy.scheme {
-            ProxyScheme::Socks5 => Speaks::Socks5 {
-                credentials: proxy.credentials.map(|(user, password)| Secret(user, password)),
+        let protocol = match proxy.scheme {
+            ProxyScheme::Socks5 => ProxyProtocol::Socks5 {
+                credentials: proxy.credentials.map(|(user, password)| SocksCredentials(user, password)),
             },
             ProxyScheme::Http | ProxyScheme::Https => {
-                Speaks::Http { secure, authorization: proxy_authorization(&proxy) }
+                ProxyProtocol::Http { tls, authorization: proxy_authorization(&proxy) }
             }
         };
 
         Ok(Self {
             destination,
             port: proxy.port,
-            speaks,
+            protocol,
             route,
-            shown,
-            is_of_host: false,
-            always_tunnels: false,
+            display_name,
+            is_host_proxy: false,
+            force_tunnel: false,
         })
     }
 
     #[must_use]
-    pub(super) fn tunnelling(self, always_tunnels: bool) -> Self {
-        Self { always_tunnels, ..self }
+    pub(super) fn with_force_tunnel(self, force_tunnel: bool) -> Self {
+        Self { force_tunnel, ..self }
     }
 
     /// Returns `true` if requests to `target` are forwarded rather than tunnelled. Forwarded
     /// requests must include the absolute URL and [`Self::authorization`].
-    pub(super) fn reads(&self, target: &Target) -> bool {
-        matches!(self.speaks, Speaks::Http { .. })
+    pub(super) fn forwards_requests(&self, target: &Target) -> bool {
+        matches!(self.protocol, ProxyProtocol::Http { .. })
             && target.server_name.is_none()
-            && !self.always_tunnels
+            && !self.force_tunnel
     }
 
     /// Returns the value of the `Proxy-Authorization` header.
     pub(super) fn authorization(&self) -> Option<&HeaderValue> {
-        match &self.speaks {
-            Speaks::Http { authorization, .. } => authorization.as_ref(),
-            Speaks::Socks5 { .. } => None,
+        match &self.protocol {
+            ProxyProtocol::Http { authorization, .. } => authorization.as_ref(),
+            ProxyProtocol::Socks5 { .. } => None,
         }
     }
 
     /// Returns the failure for a 407 response from the proxy (RFC 9110, section 15.5.8).
-    pub(super) fn refusal(&self) -> Failure {
-        self.blame_host(self.failure("wants other credentials (407)")).before_target()
+    pub(super) fn auth_failure(&self) -> Failure {
+        self.attribute_to_host(self.failure("wants other credentials (407)")).before_target()
     }
 
     /// Connects to the proxy and, unless it forwards requests, opens a tunnel to `target`.
@@ -148,63 +148,63 @@ impl Proxy {
         context: &ProbeContext,
         target: &Target,
         deadline: &mut Deadline<'_>,
-        seen: &mut Observation,
+        observation: &mut Observation,
     ) -> Result<Stream, Failure> {
-        let dialled = self.tunnel(context, target, deadline, seen).await;
-        dialled.map_err(Failure::before_target)
+        let result = self.open_stream(context, target, deadline, observation).await;
+        result.map_err(Failure::before_target)
     }
 
-    async fn tunnel(
+    async fn open_stream(
         &self,
         context: &ProbeContext,
         target: &Target,
         deadline: &mut Deadline<'_>,
-        seen: &mut Observation,
+        observation: &mut Observation,
     ) -> Result<Stream, Failure> {
-        context.judge_port(target.port)?;
-        let reached = self.reach(context, deadline, seen).await;
-        let mut stream = reached.map_err(|failure| self.blame_host(self.blamed(failure)))?;
-        if self.reads(target) {
+        context.check_port_allowed(target.port)?;
+        let result = self.connect_to_proxy(context, deadline, observation).await;
+        let mut stream = result.map_err(|failure| self.attribute_to_host(self.attribute_to_proxy(failure)))?;
+        if self.forwards_requests(target) {
             return Ok(stream);
         }
 
-        let began = clock::monotonic();
+        let start = clock::monotonic();
         let tunnel = async {
-            match &self.speaks {
-                Speaks::Http { authorization, .. } => {
-                    self.connect(&mut stream, target, authorization.as_ref()).await
+            match &self.protocol {
+                ProxyProtocol::Http { authorization, .. } => {
+                    self.open_http_tunnel(&mut stream, target, authorization.as_ref()).await
                 }
-                Speaks::Socks5 { credentials } => {
-                    self.socks5(&mut stream, target, credentials.as_ref()).await
+                ProxyProtocol::Socks5 { credentials } => {
+                    self.open_socks5_tunnel(&mut stream, target, credentials.as_ref()).await
                 }
             }
         };
-        let made = deadline.within(Phase::Connect, tunnel).await;
-        add(&mut seen.phases.connect, since(began));
-        made??;
+        let result = deadline.run_phase(Phase::Connect, tunnel).await;
+        add_duration(&mut observation.phases.connect, elapsed_since(start));
+        result??;
         Ok(stream)
     }
 
-    async fn reach(
+    async fn connect_to_proxy(
         &self,
         context: &ProbeContext,
         deadline: &mut Deadline<'_>,
-        seen: &mut Observation,
+        observation: &mut Observation,
     ) -> Result<Stream, Failure> {
-        let wire = dial(context, &self.route, &self.destination, self.port, deadline, seen).await?;
-        let Speaks::Http { secure: Some((client, name)), .. } = &self.speaks else {
-            return Ok(Stream::Plain(wire));
+        let socket = dial(context, &self.route, &self.destination, self.port, deadline, observation).await?;
+        let ProxyProtocol::Http { tls: Some((client, name)), .. } = &self.protocol else {
+            return Ok(Stream::Plain(socket));
         };
         // Use a separate observation, so that the proxy's certificate isn't reported as the
         // target's.
-        let mut aside = Observation::new(Outcome::Ok, None, "");
-        let secured = secure(&client.begin(name), &self.shown, wire, deadline, &mut aside).await;
-        add(&mut seen.phases.tls, aside.phases.tls);
-        Ok(Stream::Tls(Box::new(secured?.stream)))
+        let mut proxy_observation = Observation::new(Outcome::Ok, None, "");
+        let handshake = handshake_tls(&client.new_handshake(name), &self.display_name, socket, deadline, &mut proxy_observation).await;
+        add_duration(&mut observation.phases.tls, proxy_observation.phases.tls);
+        Ok(Stream::Tls(Box::new(handshake?.stream)))
     }
 
     /// Opens a tunnel with a CONNECT request (RFC 9110, section 9.3.6).
-    async fn connect(
+    async fn open_http_tunnel(
         &self,
         stream: &mut Stream,
         target: &Target,
@@ -220,16 +220,16 @@ impl Proxy {
         }
         request.extend_from_slice(b"\r\n");
 
-        stream.write_all(&request).await.map_err(|error| self.gone(&error))?;
-        stream.flush().await.map_err(|error| self.gone(&error))?;
+        stream.write_all(&request).await.map_err(|error| self.io_failure(&error))?;
+        stream.flush().await.map_err(|error| self.io_failure(&error))?;
 
         let head = self.read_head(stream).await?;
-        match status(&head) {
+        match parse_status(&head) {
             Some(200..=299) => Ok(()),
-            Some(407) => Err(self.refusal()),
-            Some(403) if self.is_of_host => {
-                let refused = self.failure("of this agent's host does not allow the target (403)");
-                Err(Failure::policy(Reason::PolicyAddress, refused.message))
+            Some(407) => Err(self.auth_failure()),
+            Some(403) if self.is_host_proxy => {
+                let failure = self.failure("of this agent's host does not allow the target (403)");
+                Err(Failure::policy(Reason::PolicyAddress, failure.message))
             }
             Some(status) => Err(self.failure(&format!("answered {status} when asked to connect"))),
             None => Err(self.malformed()),
@@ -244,41 +244,41 @@ impl Proxy {
         let mut head = Vec::new();
         loop {
             let mut chunk = [0; 1_024];
-            let read = stream.read(&mut chunk).await.map_err(|error| self.gone(&error))?;
-            head.extend_from_slice(&chunk[..read]);
-            if let Some(end) = head.windows(4).position(|four| four == b"\r\n\r\n") {
-                let success = matches!(status(&head), Some(200..=299));
+            let len = stream.read(&mut chunk).await.map_err(|error| self.io_failure(&error))?;
+            head.extend_from_slice(&chunk[..len]);
+            if let Some(end) = head.windows(4).position(|window| window == b"\r\n\r\n") {
+                let success = matches!(parse_status(&head), Some(200..=299));
                 return if success && end + 4 < head.len() {
                     Err(self.malformed())
                 } else {
                     Ok(head)
                 };
             }
-            if read == 0 {
+            if len == 0 {
                 return Err(self.failure("closed the connection"));
             }
-            if head.len() > limits::TUNNEL_HEAD_BYTES {
+            if head.len() > limits::MAX_CONNECT_RESPONSE_BYTES {
                 return Err(self.malformed());
             }
         }
     }
 
     /// Opens a SOCKS5 tunnel (RFC 1928), authenticating if the proxy requires it (RFC 1929).
-    async fn socks5(
+    async fn open_socks5_tunnel(
         &self,
         stream: &mut Stream,
         target: &Target,
-        credentials: Option<&Secret>,
+        credentials: Option<&SocksCredentials>,
     ) -> Result<(), Failure> {
         let greeting: &[u8] = if credentials.is_some() { &[5, 2, 0, 2] } else { &[5, 1, 0] };
-        match (self.ask(stream, greeting).await?, credentials) {
+        match (self.send_and_read(stream, greeting).await?, credentials) {
             ([5, 0], _) => {}
-            ([5, 2], Some(Secret(user, password))) => {
+            ([5, 2], Some(SocksCredentials(user, password))) => {
                 let (user, password) = (user.as_bytes(), password.as_bytes());
                 let lengths = u8::try_from(user.len()).ok().zip(u8::try_from(password.len()).ok());
-                let Some((users, passwords)) = lengths else { return Err(self.malformed()) };
-                let message = [&[1, users], user, &[passwords], password].concat();
-                if self.ask(stream, &message).await? != [1, 0] {
+                let Some((user_len, password_len)) = lengths else { return Err(self.malformed()) };
+                let message = [&[1, user_len], user, &[password_len], password].concat();
+                if self.send_and_read(stream, &message).await? != [1, 0] {
                     return Err(self.failure("refused user and password"));
                 }
             }
@@ -289,52 +289,52 @@ impl Proxy {
         let mut request = vec![5, 1, 0];
         request.extend(socks_address(target).ok_or_else(|| self.malformed())?);
         request.extend(target.port.to_be_bytes());
-        let [version, reply, _, kind]: [u8; 4] = self.ask(stream, &request).await?;
+        let [version, reply, _, address_type]: [u8; 4] = self.send_and_read(stream, &request).await?;
         if version != 5 {
             return Err(self.malformed());
         }
         if reply != 0 {
-            return Err(self.failure(&format!("did not connect: {}", socks_reply(reply))));
+            return Err(self.failure(&format!("did not connect: {}", describe_socks_reply(reply))));
         }
 
-        let bound = match kind {
+        let address_len = match address_type {
             1 => 4,
             4 => 16,
-            3 => usize::from(self.ask::<1>(stream, &[]).await?[0]),
+            3 => usize::from(self.send_and_read::<1>(stream, &[]).await?[0]),
             _ => return Err(self.malformed()),
         };
-        let mut rest = vec![0; bound + 2];
-        stream.read_exact(&mut rest).await.map_err(|error| self.gone(&error))?;
+        let mut rest = vec![0; address_len + 2];
+        stream.read_exact(&mut rest).await.map_err(|error| self.io_failure(&error))?;
         Ok(())
     }
 
     /// Sends `message` and reads the next `N` bytes.
-    async fn ask<const N: usize>(
+    async fn send_and_read<const N: usize>(
         &self,
         stream: &mut Stream,
         message: &[u8],
     ) -> Result<[u8; N], Failure> {
-        stream.write_all(message).await.map_err(|error| self.gone(&error))?;
-        stream.flush().await.map_err(|error| self.gone(&error))?;
-        let mut answer = [0; N];
-        stream.read_exact(&mut answer).await.map_err(|error| self.gone(&error))?;
-        Ok(answer)
+        stream.write_all(message).await.map_err(|error| self.io_failure(&error))?;
+        stream.flush().await.map_err(|error| self.io_failure(&error))?;
+        let mut response = [0; N];
+        stream.read_exact(&mut response).await.map_err(|error| self.io_failure(&error))?;
+        Ok(response)
     }
 
-    fn failure(&self, what: &str) -> Failure {
-        Failure::target(Reason::Proxy, format!("the proxy {} {what}", self.shown))
+    fn failure(&self, description: &str) -> Failure {
+        Failure::target(Reason::Proxy, format!("the proxy {} {description}", self.display_name))
     }
 
     fn malformed(&self) -> Failure {
         self.failure("does not speak its protocol")
     }
 
-    fn gone(&self, error: &io::Error) -> Failure {
-        Failure::of_this_host(error).unwrap_or_else(|| self.failure("closed the connection"))
+    fn io_failure(&self, error: &io::Error) -> Failure {
+        Failure::from_local_error(error).unwrap_or_else(|| self.failure("closed the connection"))
     }
 
-    fn blame_host(&self, failure: Failure) -> Failure {
-        if !self.is_of_host {
+    fn attribute_to_host(&self, failure: Failure) -> Failure {
+        if !self.is_host_proxy {
             return failure;
         }
         let message = format!("{} ([egress] proxy of this agent's host)", failure.message);
@@ -342,7 +342,7 @@ impl Proxy {
     }
 
     /// Attributes a connection failure to the proxy rather than the target.
-    fn blamed(&self, failure: Failure) -> Failure {
+    fn attribute_to_proxy(&self, failure: Failure) -> Failure {
         let timed_out = matches!(
             failure.reason,
             Reason::TimeoutResolve | Reason::TimeoutConnect | Reason::TimeoutTls
@@ -354,7 +354,7 @@ impl Proxy {
     }
 }
 
-fn refuse(rule: &str) -> Failure {
+fn invalid_proxy(rule: &str) -> Failure {
     Failure::unsupported(Reason::UnsupportedSpec, format!("http.proxy {rule}"))
 }
 
@@ -364,7 +364,7 @@ fn proxy_authorization(proxy: &egress::Proxy) -> Option<HeaderValue> {
     Some(value)
 }
 
-fn status(head: &[u8]) -> Option<u16> {
+fn parse_status(head: &[u8]) -> Option<u16> {
     let line = head.split(|byte| *byte == b'\r').next()?;
     let rest = line.strip_prefix(b"HTTP/1.")?;
     let digits = rest.get(2..5).filter(|_| rest[0].is_ascii_digit() && rest[1] == b' ')?;
@@ -383,7 +383,7 @@ fn socks_address(target: &Target) -> Option<Vec<u8>> {
 }
 
 /// Describes a SOCKS5 reply code (RFC 1928, section 6).
-fn socks_reply(reply: u8) -> &'static str {
+fn describe_socks_reply(reply: u8) -> &'static str {
     match reply {
         2 => "its rules forbid it",
         3 => "the network is unreachable",

@@ -22,11 +22,11 @@ use url::Url;
 pub(super) struct Hop {
     pub(super) target: Arc<Target>,
     pub(super) method: Method,
-    pub(super) with_body: bool,
+    pub(super) include_body: bool,
     /// Whether any redirect so far has left the monitor's origin.
-    pub(super) foreign: bool,
+    pub(super) is_cross_origin: bool,
     /// The `Authorization` value to send in response to an authentication challenge.
-    pub(super) login: Option<HeaderValue>,
+    pub(super) authorization: Option<HeaderValue>,
 }
 
 impl Hop {
@@ -40,28 +40,28 @@ impl Hop {
             monitor::Method::Delete => Method::DELETE,
             monitor::Method::Options => Method::OPTIONS,
         };
-        Self { target, method, with_body: true, foreign: false, login: None }
+        Self { target, method, include_body: true, is_cross_origin: false, authorization: None }
     }
 }
 
 /// A redirect whose target has not yet been checked against the egress policy.
 #[derive(Debug)]
-pub(super) struct Next<'a> {
+pub(super) struct Redirect<'a> {
     from: &'a Hop,
     url: Url,
     method: Method,
-    with_body: bool,
+    include_body: bool,
     has_body: bool,
 }
 
 /// Parses the redirect in `head`. Returns `None` if the response isn't a redirect or has no
 /// `Location`.
-pub(super) fn next<'a>(
+pub(super) fn parse<'a>(
     from: &'a Hop,
     head: &Parts,
     has_body: bool,
-) -> Result<Option<Next<'a>>, Failure> {
-    let (method, with_body) = match (head.status, &from.method) {
+) -> Result<Option<Redirect<'a>>, Failure> {
+    let (method, include_body) = match (head.status, &from.method) {
         (StatusCode::SEE_OTHER, method) if method != Method::HEAD => (Method::GET, false),
         // Change POST to GET on a 301 or 302, as all browsers do, although RFC 9110 advises against
         // it.
@@ -75,32 +75,32 @@ pub(super) fn next<'a>(
             | StatusCode::TEMPORARY_REDIRECT
             | StatusCode::PERMANENT_REDIRECT,
             method,
-        ) => (method.clone(), from.with_body),
+        ) => (method.clone(), from.include_body),
         _ => return Ok(None),
     };
 
     let Some(location) = head.headers.get(LOCATION) else { return Ok(None) };
-    let shown = &from.target.shown;
+    let display_name = &from.target.display_name;
     let invalid = |rule: &str| {
-        let message = format!("{shown} redirected to a location that {rule}");
+        let message = format!("{display_name} redirected to a location that {rule}");
         Failure::target(Reason::RedirectInvalid, message)
     };
-    let text = text_of(location.as_bytes());
-    let joined = from.target.url.join(&text).map_err(|_| invalid("must be a URL"))?;
+    let decoded = decode_location(location.as_bytes());
+    let joined = from.target.url.join(&decoded).map_err(|_| invalid("must be a URL"))?;
     let url = parse_url(joined.as_str()).map_err(|rule| invalid(&rule.to_string()))?;
 
     if from.target.url.scheme() == "https" && url.scheme() != "https" {
-        let message = format!("{shown} redirected from https to http");
+        let message = format!("{display_name} redirected from https to http");
         return Err(Failure::target(Reason::RedirectDowngrade, message));
     }
-    Ok(Some(Next { from, url, method, with_body, has_body }))
+    Ok(Some(Redirect { from, url, method, include_body, has_body }))
 }
 
 /// Converts a `Location` header to a string.
 ///
 /// If the header isn't valid UTF-8 (usually because it is Latin-1), non-ASCII bytes are
 /// percent-encoded as in browsers, so that the server receives the same bytes it sent.
-fn text_of(location: &[u8]) -> Cow<'_, str> {
+fn decode_location(location: &[u8]) -> Cow<'_, str> {
     if let Ok(text) = std::str::from_utf8(location) {
         return text.into();
     }
@@ -114,43 +114,43 @@ fn text_of(location: &[u8]) -> Cow<'_, str> {
     text.into()
 }
 
-impl Next<'_> {
+impl Redirect<'_> {
     /// Returns the next hop, provided that the monitor and the egress policy allow its target.
-    pub(super) fn judged(
+    pub(super) fn into_hop(
         self,
-        within: Option<&UrlPrefix>,
+        allowed_prefix: Option<&UrlPrefix>,
         egress: &EgressPolicy,
     ) -> Result<Hop, Failure> {
-        let shown = &self.from.target.shown;
-        if let Some(prefix) = within
+        let display_name = &self.from.target.display_name;
+        if let Some(prefix) = allowed_prefix
             && !prefix.allows_redirect(&self.from.target.url, &self.url)
         {
             let origin = self.url.origin().ascii_serialization();
             let message =
-                format!("{shown} redirected to a URL at {origin} that is outside {prefix}");
+                format!("{display_name} redirected to a URL at {origin} that is outside {prefix}");
             return Err(Failure::target(Reason::RedirectInvalid, message));
         }
 
         let invalid = |rule: &str| {
-            let message = format!("{shown} redirected to a location that {rule}");
+            let message = format!("{display_name} redirected to a location that {rule}");
             Failure::target(Reason::RedirectInvalid, message)
         };
         let target = Target::new(self.url, egress).map_err(|error| error.into_failure(invalid))?;
         let from = &self.from.target;
-        let is_near = target.same_origin(from) || target.secures(from);
-        if !is_near && self.with_body && self.has_body {
+        let may_resend_body = target.is_same_origin(from) || target.is_https_upgrade_of(from);
+        if !may_resend_body && self.include_body && self.has_body {
             return Err(invalid(
                 "must be of the same origin, or of its host over TLS, while the request carries a body",
             ));
         }
 
-        let foreign = self.from.foreign || !target.same_origin(from);
+        let is_cross_origin = self.from.is_cross_origin || !target.is_same_origin(from);
         Ok(Hop {
             target: Arc::new(target),
             method: self.method,
-            with_body: self.with_body,
-            foreign,
-            login: None,
+            include_body: self.include_body,
+            is_cross_origin,
+            authorization: None,
         })
     }
 }

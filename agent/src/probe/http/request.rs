@@ -3,8 +3,8 @@
 //! Checks identify themselves with the `User-Agent` and `X-Hyperverge-Check` headers. A monitor can
 //! override either header, or remove it by setting an empty value.
 
-use super::cookies::Jar;
-use super::decode::ACCEPTED;
+use super::cookies::CookieJar;
+use super::decode::ACCEPTED_ENCODINGS;
 use super::proxy::Proxy;
 use super::redirect::Hop;
 use crate::probe::{CheckId, auth};
@@ -21,10 +21,10 @@ use std::collections::BTreeMap;
 use std::sync::Arc;
 
 /// Methods for which servers expect a body, even an empty one.
-const AWAITING_BODY: [Method; 3] = [Method::POST, Method::PUT, Method::PATCH];
-const CHECK: HeaderName = HeaderName::from_static("x-hyperverge-check");
+const METHODS_WITH_BODY: [Method; 3] = [Method::POST, Method::PUT, Method::PATCH];
+const CHECK_HEADER: HeaderName = HeaderName::from_static("x-hyperverge-check");
 /// Headers that contain no secrets, and so can be sent to other origins.
-const HARMLESS: [HeaderName; 10] = [
+const CROSS_ORIGIN_HEADERS: [HeaderName; 10] = [
     ACCEPT,
     ACCEPT_CHARSET,
     ACCEPT_ENCODING,
@@ -38,7 +38,7 @@ const HARMLESS: [HeaderName; 10] = [
 ];
 /// Headers that describe the body, and are removed when a redirect drops it (RFC 9110, section
 /// 15.4).
-const OF_BODY: [HeaderName; 8] = [
+const BODY_HEADERS: [HeaderName; 8] = [
     CONTENT_ENCODING,
     CONTENT_LANGUAGE,
     CONTENT_LOCATION,
@@ -50,7 +50,7 @@ const OF_BODY: [HeaderName; 8] = [
 ];
 
 /// Returns the headers sent by a monitor that has no custom headers.
-pub(in crate::probe) fn plain(user_agent: &HeaderValue) -> HeaderMap {
+pub(in crate::probe) fn default_headers(user_agent: &HeaderValue) -> HeaderMap {
     let mut headers = HeaderMap::new();
     // Insert a placeholder so that `Host` comes first (RFC 9110, section 7.2). Each request sets
     // the real value.
@@ -63,60 +63,60 @@ pub(in crate::probe) fn plain(user_agent: &HeaderValue) -> HeaderMap {
 
 /// The headers and body shared by all of a monitor's requests.
 #[derive(Debug)]
-pub(super) struct Template {
+pub(super) struct RequestTemplate {
     /// Headers for the monitor's origin. Most monitors share a single copy of the defaults.
-    own: Arc<HeaderMap>,
+    headers: Arc<HeaderMap>,
     /// Headers for other origins, with custom headers restricted to [`CROSS_ORIGIN_HEADERS`]. To
     /// save memory, this is `None` if identical to `headers`.
-    foreign: Option<HeaderMap>,
+    cross_origin_headers: Option<HeaderMap>,
     /// Whether to send `X-Hyperverge-Check` to the monitor's origin and to other origins,
     /// respectively.
-    check: (bool, bool),
+    send_check_header: (bool, bool),
     pub(super) body: Bytes,
 }
 
-impl Template {
+impl RequestTemplate {
     /// Creates a template by applying `options` to `defaults`, which come from [`default_headers`].
-    pub(super) fn new(options: &HttpOptions, plain: &Arc<HeaderMap>) -> Self {
-        let mut own = HeaderMap::clone(plain);
+    pub(super) fn new(options: &HttpOptions, defaults: &Arc<HeaderMap>) -> Self {
+        let mut headers = HeaderMap::clone(defaults);
         if options.compression {
-            own.insert(ACCEPT_ENCODING, HeaderValue::from_static(ACCEPTED));
+            headers.insert(ACCEPT_ENCODING, HeaderValue::from_static(ACCEPTED_ENCODINGS));
         }
-        let mut foreign = own.clone();
-        if let Some(value) = options.auth.as_ref().and_then(auth::fixed) {
-            own.insert(AUTHORIZATION, value);
+        let mut cross_origin_headers = headers.clone();
+        if let Some(value) = options.auth.as_ref().and_then(auth::static_header) {
+            headers.insert(AUTHORIZATION, value);
         }
 
-        let mut check = (options.identify, options.identify);
-        for (name, value) in lawful(&options.headers) {
-            let dropped = value.is_empty();
-            if name == CHECK {
-                check = (false, !dropped);
+        let mut send_check_header = (options.identify, options.identify);
+        for (name, value) in parse_headers(&options.headers) {
+            let is_removed = value.is_empty();
+            if name == CHECK_HEADER {
+                send_check_header = (false, !is_removed);
             }
-            if dropped {
-                own.remove(&name);
-                foreign.remove(&name);
+            if is_removed {
+                headers.remove(&name);
+                cross_origin_headers.remove(&name);
             } else {
-                if HARMLESS.contains(&name) {
-                    foreign.insert(name.clone(), value.clone());
+                if CROSS_ORIGIN_HEADERS.contains(&name) {
+                    cross_origin_headers.insert(name.clone(), value.clone());
                 }
-                own.insert(name, value);
+                headers.insert(name, value);
             }
         }
 
         let body = options.body.clone().map_or_else(Bytes::new, Bytes::from);
-        let foreign = (foreign != own).then_some(foreign);
-        let own = if own == **plain { Arc::clone(plain) } else { Arc::new(own) };
-        Self { own, foreign, check, body }
+        let cross_origin_headers = (cross_origin_headers != headers).then_some(cross_origin_headers);
+        let headers = if headers == **defaults { Arc::clone(defaults) } else { Arc::new(headers) };
+        Self { headers, cross_origin_headers, send_check_header, body }
     }
 
     /// Copies the `Authorization` header from `other`, unless this template already has one.
-    pub(super) fn with_authorization_of(mut self, other: &Self) -> Self {
-        if let Some(value) = other.own.get(AUTHORIZATION)
-            && !self.own.contains_key(AUTHORIZATION)
+    pub(super) fn inherit_authorization(mut self, other: &Self) -> Self {
+        if let Some(value) = other.headers.get(AUTHORIZATION)
+            && !self.headers.contains_key(AUTHORIZATION)
         {
-            self.foreign.get_or_insert_with(|| HeaderMap::clone(&self.own));
-            Arc::make_mut(&mut self.own).insert(AUTHORIZATION, value.clone());
+            self.cross_origin_headers.get_or_insert_with(|| HeaderMap::clone(&self.headers));
+            Arc::make_mut(&mut self.headers).insert(AUTHORIZATION, value.clone());
         }
         self
     }
@@ -127,43 +127,43 @@ impl Template {
     /// may modify the others.
     pub(super) fn signed_parts<'a>(&'a self, hop: &'a Hop) -> sigv4::Request<'a> {
         let is_sent =
-            |name: &HeaderName| name != COOKIE && (hop.with_body || !OF_BODY.contains(name));
-        let own = self.own.iter().filter(|(name, value)| value.is_sensitive() && is_sent(name));
+            |name: &HeaderName| name != COOKIE && (hop.include_body || !BODY_HEADERS.contains(name));
+        let custom_headers = self.headers.iter().filter(|(name, value)| value.is_sensitive() && is_sent(name));
         sigv4::Request {
             method: hop.method.as_str(),
             url: &hop.target.url,
-            headers: own
+            headers: custom_headers
                 .filter_map(|(name, value)| Some((name.as_str(), value.to_str().ok()?)))
                 .collect(),
-            body: if hop.with_body { &self.body } else { &[] },
+            body: if hop.include_body { &self.body } else { &[] },
         }
     }
 
     /// Builds the request for `hop` in HTTP/1.1 form.
-    pub(super) fn request(
+    pub(super) fn build_request(
         &self,
         hop: &Hop,
         check: &CheckId<'_>,
-        jar: &Jar,
+        jar: &CookieJar,
         proxy: Option<&Proxy>,
     ) -> Request<Bytes> {
-        let (shared, ours) = if hop.foreign {
-            (self.foreign.as_ref().unwrap_or(&self.own), self.check.1)
+        let (base_headers, send_check_header) = if hop.is_cross_origin {
+            (self.cross_origin_headers.as_ref().unwrap_or(&self.headers), self.send_check_header.1)
         } else {
-            (&*self.own, self.check.0)
+            (&*self.headers, self.send_check_header.0)
         };
-        let mut headers = HeaderMap::clone(shared);
-        if !hop.with_body {
-            for name in &OF_BODY {
+        let mut headers = HeaderMap::clone(base_headers);
+        if !hop.include_body {
+            for name in &BODY_HEADERS {
                 headers.remove(name);
             }
         }
         headers.insert(HOST, hop.target.host_header.clone());
-        if let Some(login) = &hop.login {
-            headers.insert(AUTHORIZATION, login.clone());
+        if let Some(authorization) = &hop.authorization {
+            headers.insert(AUTHORIZATION, authorization.clone());
         }
-        if ours && let Some(value) = check_value(check) {
-            headers.insert(CHECK, value);
+        if send_check_header && let Some(value) = check_header_value(check) {
+            headers.insert(CHECK_HEADER, value);
         }
         if let Some((name, value)) = check.traceparent() {
             headers.insert(name, value);
@@ -173,17 +173,17 @@ impl Template {
         }
 
         let mut uri = hop.target.uri.clone();
-        if let Some(proxy) = proxy.filter(|proxy| proxy.reads(&hop.target)) {
+        if let Some(proxy) = proxy.filter(|proxy| proxy.forwards_requests(&hop.target)) {
             uri = hop.target.absolute_uri();
             if let Some(value) = proxy.authorization() {
                 headers.insert(PROXY_AUTHORIZATION, value.clone());
             }
         }
 
-        let body = if hop.with_body { self.body.clone() } else { Bytes::new() };
+        let body = if hop.include_body { self.body.clone() } else { Bytes::new() };
         // `Content-Length` is optional in HTTP/2 and HTTP/3, but many servers require it (RFC 9110,
         // section 8.6).
-        let has_body = !body.is_empty() || AWAITING_BODY.contains(&hop.method);
+        let has_body = !body.is_empty() || METHODS_WITH_BODY.contains(&hop.method);
         if has_body {
             headers.insert(CONTENT_LENGTH, body.len().into());
         }
@@ -197,7 +197,7 @@ impl Template {
 }
 
 /// Parses the monitor's custom headers, which `MonitorSpec::check` has already validated.
-fn lawful(headers: &BTreeMap<String, String>) -> impl Iterator<Item = (HeaderName, HeaderValue)> {
+fn parse_headers(headers: &BTreeMap<String, String>) -> impl Iterator<Item = (HeaderName, HeaderValue)> {
     headers.iter().filter_map(|(name, value)| {
         let name = HeaderName::from_bytes(name.as_bytes()).ok()?;
         let mut value = HeaderValue::from_bytes(value.as_bytes()).ok()?;
@@ -206,6 +206,6 @@ fn lawful(headers: &BTreeMap<String, String>) -> impl Iterator<Item = (HeaderNam
     })
 }
 
-fn check_value(check: &CheckId<'_>) -> Option<HeaderValue> {
+fn check_header_value(check: &CheckId<'_>) -> Option<HeaderValue> {
     HeaderValue::try_from(format!("{}/{}/{}", check.monitor_name, check.region, check.slot)).ok()
 }

@@ -1,6 +1,6 @@
 //! The transport for a request: plain TCP, TLS, or TLS tunnelled through a proxy.
 
-use crate::probe::wire::{Stamped, Wire};
+use crate::probe::wire::{TimedStream, TimedTcpStream};
 use std::io::{self, IoSlice};
 use std::pin::Pin;
 use std::task::{Context, Poll};
@@ -12,15 +12,15 @@ use tokio_rustls::client::TlsStream;
 /// `Stream`.
 #[derive(Debug)]
 pub(in crate::probe) enum Stream {
-    Plain(Wire),
-    Tls(Box<TlsStream<Wire>>),
+    Plain(TimedTcpStream),
+    Tls(Box<TlsStream<TimedTcpStream>>),
     /// TLS to the target, tunnelled through a proxy.
     Tunnel(Box<TlsStream<Self>>),
 }
 
 impl Stream {
     /// Returns the protocol negotiated with ALPN.
-    pub(super) fn protocol(&self) -> Option<&[u8]> {
+    pub(super) fn alpn_protocol(&self) -> Option<&[u8]> {
         match self {
             Self::Plain(_) => None,
             Self::Tls(stream) => stream.get_ref().1.alpn_protocol(),
@@ -29,28 +29,28 @@ impl Stream {
     }
 }
 
-impl Stamped for Stream {
-    fn arrived(&self) -> Option<Instant> {
+impl TimedStream for Stream {
+    fn last_received_at(&self) -> Option<Instant> {
         match self {
-            Self::Plain(stream) => stream.arrived(),
-            Self::Tls(stream) => stream.arrived(),
-            Self::Tunnel(stream) => stream.arrived(),
+            Self::Plain(stream) => stream.last_received_at(),
+            Self::Tls(stream) => stream.last_received_at(),
+            Self::Tunnel(stream) => stream.last_received_at(),
         }
     }
 
-    fn written(&self) -> Option<Instant> {
+    fn last_written_at(&self) -> Option<Instant> {
         match self {
-            Self::Plain(stream) => stream.written(),
-            Self::Tls(stream) => stream.written(),
-            Self::Tunnel(stream) => stream.written(),
+            Self::Plain(stream) => stream.last_written_at(),
+            Self::Tls(stream) => stream.last_written_at(),
+            Self::Tunnel(stream) => stream.last_written_at(),
         }
     }
 
-    fn waited(&self) -> Duration {
+    fn total_wait(&self) -> Duration {
         match self {
-            Self::Plain(stream) => stream.waited(),
-            Self::Tls(stream) => stream.waited(),
-            Self::Tunnel(stream) => stream.waited(),
+            Self::Plain(stream) => stream.total_wait(),
+            Self::Tls(stream) => stream.total_wait(),
+            Self::Tunnel(stream) => stream.total_wait(),
         }
     }
 }

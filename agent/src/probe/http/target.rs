@@ -24,74 +24,74 @@ pub(super) struct Target {
     pub(super) uri: Uri,
     /// Host and port, for use in failure messages. The path and query are omitted because they may
     /// contain tokens.
-    pub(super) shown: String,
+    pub(super) display_name: String,
 }
 
 /// The reason a URL can't be used as a target.
 #[derive(Debug, PartialEq, Eq)]
 pub(super) enum TargetError {
-    Refused(EgressViolation),
-    Unusable(&'static str),
+    Denied(EgressViolation),
+    InvalidUrl(&'static str),
 }
 
 impl TargetError {
     /// Converts the error to a check failure, using `on_invalid` if the URL itself is invalid.
-    pub(super) fn into_failure(self, unusable: impl FnOnce(&str) -> Failure) -> Failure {
+    pub(super) fn into_failure(self, on_invalid: impl FnOnce(&str) -> Failure) -> Failure {
         match self {
-            Self::Refused(rule) => Failure::policy(Reason::PolicyAddress, &rule),
-            Self::Unusable(rule) => unusable(rule),
+            Self::Denied(rule) => Failure::policy(Reason::PolicyAddress, &rule),
+            Self::InvalidUrl(rule) => on_invalid(rule),
         }
     }
 }
 
 impl Target {
     /// Parses a target URL. `label` identifies the URL in error messages.
-    pub(super) fn parse(context: &ProbeContext, text: &str, what: &str) -> Result<Self, Failure> {
-        let refuse =
-            |rule: &str| Failure::unsupported(Reason::UnsupportedSpec, format!("{what} {rule}"));
-        let url = parse_url(text).map_err(|rule| refuse(&rule.to_string()))?;
-        Self::new(url, &context.0.egress).map_err(|error| error.into_failure(refuse))
+    pub(super) fn parse(context: &ProbeContext, text: &str, label: &str) -> Result<Self, Failure> {
+        let invalid =
+            |rule: &str| Failure::unsupported(Reason::UnsupportedSpec, format!("{label} {rule}"));
+        let url = parse_url(text).map_err(|rule| invalid(&rule.to_string()))?;
+        Self::new(url, &context.0.egress).map_err(|error| error.into_failure(invalid))
     }
 
     /// Creates a target from `url`, which must have been validated by `parse_url`.
     ///
     /// The host is checked against the egress policy as far as possible without a DNS lookup.
     pub(super) fn new(url: Url, egress: &EgressPolicy) -> Result<Self, TargetError> {
-        use TargetError::Unusable;
-        let destination = egress.check_url_host(&url).map_err(TargetError::Refused)?;
-        let host = url.host().ok_or(Unusable("must name a host"))?;
-        let port = url.port_or_known_default().ok_or(Unusable("must have a port"))?;
+        use TargetError::InvalidUrl;
+        let destination = egress.check_url_host(&url).map_err(TargetError::Denied)?;
+        let host = url.host().ok_or(InvalidUrl("must name a host"))?;
+        let port = url.port_or_known_default().ok_or(InvalidUrl("must have a port"))?;
         let server_name = match url.scheme() {
-            "https" => Some(server_name(&host).ok_or(Unusable("must name a host TLS can verify"))?),
+            "https" => Some(server_name(&host).ok_or(InvalidUrl("must name a host TLS can verify"))?),
             _ => None,
         };
 
-        let shown = match url.port() {
+        let display_name = match url.port() {
             Some(port) => format!("{host}:{port}"),
             None => host.to_string(),
         };
         let host_header =
-            HeaderValue::try_from(&shown).map_err(|_| Unusable("must name a host for a header"))?;
+            HeaderValue::try_from(&display_name).map_err(|_| InvalidUrl("must name a host for a header"))?;
 
         let path = match url.query() {
             Some(query) => format!("{}?{query}", url.path()),
             None => url.path().to_owned(),
         };
         let path = PathAndQuery::try_from(path)
-            .map_err(|_| Unusable("must have a path and query that HTTP can carry"))?;
+            .map_err(|_| InvalidUrl("must have a path and query that HTTP can carry"))?;
         let uri = Uri::from(path);
-        Ok(Self { port, destination, server_name, host_header, uri, shown, url })
+        Ok(Self { port, destination, server_name, host_header, uri, display_name, url })
     }
 
     /// Returns `true` if both targets have the same scheme, host and port.
-    pub(super) fn same_origin(&self, other: &Self) -> bool {
+    pub(super) fn is_same_origin(&self, other: &Self) -> bool {
         self.url.scheme() == other.url.scheme()
             && self.url.host() == other.url.host()
             && self.port == other.port
     }
 
     /// Returns `true` if this target has the same host as `other`, but uses HTTPS instead of HTTP.
-    pub(super) fn secures(&self, other: &Self) -> bool {
+    pub(super) fn is_https_upgrade_of(&self, other: &Self) -> bool {
         self.url.host() == other.url.host()
             && (self.url.scheme(), other.url.scheme()) == ("https", "http")
     }
@@ -102,7 +102,7 @@ impl Target {
     pub(super) fn authority(&self) -> String {
         match self.url.host() {
             Some(host) => format!("{host}:{}", self.port),
-            None => self.shown.clone(),
+            None => self.display_name.clone(),
         }
     }
 
@@ -113,14 +113,14 @@ impl Target {
             Some(_) => Scheme::HTTPS,
             None => Scheme::HTTP,
         });
-        parts.authority = Authority::try_from(self.shown.as_str()).ok();
+        parts.authority = Authority::try_from(self.display_name.as_str()).ok();
         // This can't fail, because the scheme and authority come from a valid URL.
         Uri::from_parts(parts).unwrap_or_else(|_| self.uri.clone())
     }
 
     /// Converts a request for HTTP/2 or HTTP/3 by moving the host into the URI and removing
     /// connection-specific headers.
-    pub(super) fn absolute<B>(&self, mut request: Request<B>) -> Request<B> {
+    pub(super) fn to_absolute_form<B>(&self, mut request: Request<B>) -> Request<B> {
         *request.uri_mut() = self.absolute_uri();
         request.headers_mut().remove(HOST);
         request.headers_mut().remove(CONNECTION);
@@ -137,7 +137,7 @@ mod tests {
     }
 
     #[test]
-    fn what_goes_into_the_request() {
+    fn url_is_split_into_host_uri_and_port() {
         for (text, host, uri, port) in [
             ("http://Example.com", "example.com", "/", 80),
             ("https://example.com:8443/a%20b?q=`|x#frag", "example.com:8443", "/a%20b?q=`|x", 8443),
@@ -158,16 +158,16 @@ mod tests {
     }
 
     #[test]
-    fn an_origin_is_scheme_host_and_port() {
+    fn same_origin_compares_scheme_host_and_port() {
         let origin = target("https://example.com/a");
-        assert!(origin.same_origin(&target("https://EXAMPLE.com:443/b")));
+        assert!(origin.is_same_origin(&target("https://EXAMPLE.com:443/b")));
         for other in ["http://example.com/a", "https://example.com:444/a", "https://a.example.com/"]
         {
-            assert!(!origin.same_origin(&target(other)), "{other}");
+            assert!(!origin.is_same_origin(&target(other)), "{other}");
         }
-        assert!(origin.secures(&target("http://example.com:8080/")));
+        assert!(origin.is_https_upgrade_of(&target("http://example.com:8080/")));
         for other in ["https://example.com/", "http://a.example.com/"] {
-            assert!(!origin.secures(&target(other)), "{other}");
+            assert!(!origin.is_https_upgrade_of(&target(other)), "{other}");
         }
     }
 }

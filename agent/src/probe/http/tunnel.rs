@@ -5,10 +5,10 @@ use super::stream::Stream;
 use super::target::Target;
 use crate::probe::ProbeContext;
 use crate::probe::deadline::Deadline;
-use crate::probe::dial::secure;
+use crate::probe::dial::handshake_tls;
 use crate::probe::failure::Failure;
 use crate::probe::route::Route;
-use crate::probe::tcp::Secure;
+use crate::probe::tcp::TlsParams;
 use hyperverge_protocol::monitor::MonitorSpec;
 use hyperverge_protocol::outcome::Observation;
 use hyperverge_protocol::probes::websocket::as_http;
@@ -25,24 +25,24 @@ impl Tunnel {
         context: &ProbeContext,
         spec: &MonitorSpec,
     ) -> Result<Option<Box<Self>>, Failure> {
-        let Some(text) = &spec.http.proxy else { return Ok(None) };
-        let proxy = Proxy::new(context, text, Route::new(&spec.network).elsewhere())?;
+        let Some(proxy_url) = &spec.http.proxy else { return Ok(None) };
+        let proxy = Proxy::new(context, proxy_url, Route::new(&spec.network).for_other_host())?;
         let target = Target::parse(context, &as_http(&spec.target), "target")?;
-        Ok(Some(Box::new(Self { proxy: proxy.tunnelling(true), target })))
+        Ok(Some(Box::new(Self { proxy: proxy.with_force_tunnel(true), target })))
     }
 
     /// Opens the tunnel and, if `tls` is set, performs a TLS handshake with the target.
     pub(in crate::probe) async fn open(
         &self,
         context: &ProbeContext,
-        tls: Option<&Secure>,
+        tls: Option<&TlsParams>,
         deadline: &mut Deadline<'_>,
-        seen: &mut Observation,
+        observation: &mut Observation,
     ) -> Result<Stream, Failure> {
-        let below = self.proxy.dial(context, &self.target, deadline, seen).await?;
-        let Some(Secure { client, name }) = tls else { return Ok(below) };
-        let secured =
-            secure(&client.begin(name), &self.target.shown, below, deadline, seen).await?;
-        Ok(Stream::Tunnel(Box::new(secured.stream)))
+        let transport = self.proxy.dial(context, &self.target, deadline, observation).await?;
+        let Some(TlsParams { client, name }) = tls else { return Ok(transport) };
+        let handshake =
+            handshake_tls(&client.new_handshake(name), &self.target.display_name, transport, deadline, observation).await?;
+        Ok(Stream::Tunnel(Box::new(handshake.stream)))
     }
 }

@@ -11,24 +11,24 @@ use std::sync::Arc;
 use std::sync::atomic::{AtomicUsize, Ordering};
 
 /// Size of the output buffer in bytes.
-const BUFFER: usize = 4 * 1024;
+const BUFFER_SIZE: usize = 4 * 1024;
 
 type Bytes = <StandardAlloc as Allocator<u8>>::AllocatedMemory;
-type Decoder<W> = DecompressorWriterCustomAlloc<W, Bytes, Counted, Counted, Counted>;
+type Decoder<W> = DecompressorWriterCustomAlloc<W, Bytes, CountingAllocator, CountingAllocator, CountingAllocator>;
 
 /// A brotli decoder that writes its output to `W`.
-pub(super) struct Unbrotli<W: Write> {
+pub(super) struct BrotliDecoder<W: Write> {
     decoder: Decoder<W>,
-    taken: Arc<AtomicUsize>,
+    allocated_bytes: Arc<AtomicUsize>,
 }
 
-impl<W: Write> Unbrotli<W> {
-    pub(super) fn new(outlet: W) -> Self {
-        let counted = Counted::default();
-        let taken = Arc::clone(&counted.0);
-        let [mut bytes, words, tables] = [counted.clone(), counted.clone(), counted];
-        let buffer = Allocator::<u8>::alloc_cell(&mut bytes, BUFFER);
-        Self { decoder: Decoder::new(outlet, buffer, bytes, words, tables), taken }
+impl<W: Write> BrotliDecoder<W> {
+    pub(super) fn new(writer: W) -> Self {
+        let allocator = CountingAllocator::default();
+        let allocated_bytes = Arc::clone(&allocator.0);
+        let [mut byte_alloc, word_alloc, table_alloc] = [allocator.clone(), allocator.clone(), allocator];
+        let buffer = Allocator::<u8>::alloc_cell(&mut byte_alloc, BUFFER_SIZE);
+        Self { decoder: Decoder::new(writer, buffer, byte_alloc, word_alloc, table_alloc), allocated_bytes }
     }
 
     pub(super) fn write_all(&mut self, chunk: &[u8]) -> io::Result<()> {
@@ -45,17 +45,17 @@ impl<W: Write> Unbrotli<W> {
     }
 
     /// Returns the decoder's current memory usage in bytes.
-    pub(super) fn memory(&self) -> usize {
-        self.taken.load(Ordering::Relaxed)
+    pub(super) fn memory_usage(&self) -> usize {
+        self.allocated_bytes.load(Ordering::Relaxed)
     }
 }
 
 /// Wraps brotli's standard allocator to count allocated bytes. A decoder's three allocators share
 /// one counter.
 #[derive(Debug, Clone, Default)]
-struct Counted(Arc<AtomicUsize>);
+struct CountingAllocator(Arc<AtomicUsize>);
 
-impl<T: Clone + Default> Allocator<T> for Counted {
+impl<T: Clone + Default> Allocator<T> for CountingAllocator {
     type AllocatedMemory = <StandardAlloc as Allocator<T>>::AllocatedMemory;
 
     fn alloc_cell(&mut self, len: usize) -> Self::AllocatedMemory {

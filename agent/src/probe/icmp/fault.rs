@@ -5,24 +5,24 @@ use std::fmt;
 
 /// Type and code of an ICMP error message.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
-pub struct Fault {
+pub struct IcmpError {
     pub(super) version: Version,
     pub(super) kind: u8,
     pub(super) code: u8,
 }
 
-impl Fault {
+impl IcmpError {
     /// Returns `None` for messages that do not report a lost packet, such as redirects.
     pub(super) fn new(version: Version, kind: u8, code: u8) -> Option<Self> {
-        let lost = match version {
+        let reports_loss = match version {
             Version::V4 => matches!(kind, 3 | 11 | 12),
             Version::V6 => (1..=4).contains(&kind),
         };
-        lost.then_some(Self { version, kind, code })
+        reports_loss.then_some(Self { version, kind, code })
     }
 
     /// Describes the error according to the IANA registries for ICMP and ICMPv6.
-    fn words(self) -> &'static str {
+    fn description(self) -> &'static str {
         match (self.version, self.kind, self.code) {
             (Version::V4, 3, 0 | 6) => "the network is unreachable",
             (Version::V4, 3, 1 | 7) => "the host is unreachable",
@@ -56,12 +56,12 @@ impl Fault {
     }
 }
 
-impl fmt::Display for Fault {
+impl fmt::Display for IcmpError {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         let name = match self.version {
             Version::V4 => "ICMP",
             Version::V6 => "ICMPv6",
         };
-        write!(f, "{} ({name} type {}, code {})", self.words(), self.kind, self.code)
+        write!(f, "{} ({name} type {}, code {})", self.description(), self.kind, self.code)
     }
 }

@@ -19,12 +19,12 @@ pub(super) mod socket;
 mod stamps;
 
 use super::deadline::{Deadline, Phase, timed};
-use super::dial::add;
+use super::dial::add_duration;
 use super::failure::Failure;
-use super::limits::{CONNECT_ADDRESSES, PING_PATIENCE};
-use super::order::in_order;
+use super::limits::{MAX_CONNECT_ADDRESSES, PING_FALLBACK_DELAY};
+use super::order::interleave_families;
 use super::route::Route;
-use super::{CheckId, Ended, Probe, ProbeContext};
+use super::{CheckId, ProbeOutput, Probe, ProbeContext};
 use crate::clock;
 use hyperverge_agent_core::judge::{ResponseData, Evaluator};
 use hyperverge_protocol::duration::Span;
@@ -32,9 +32,9 @@ use hyperverge_protocol::egress::{EgressViolation, Destination, parse_endpoint};
 use hyperverge_protocol::monitor::{IcmpOptions, MonitorSpec};
 use hyperverge_protocol::outcome::{Observation, Reason};
 use packet::Version;
-use round::{Round, Summary};
-pub(super) use shared::Sockets;
-use socket::Flavour;
+use round::{PingRound, PingSummary};
+pub(super) use shared::PingSocketPool;
+use socket::SocketConfig;
 use std::borrow::Cow;
 use std::io::{self, ErrorKind};
 use std::net::{IpAddr, SocketAddr};
@@ -46,37 +46,37 @@ pub struct IcmpProbe {
     destination: Destination,
     route: Route,
     options: IcmpOptions,
-    judge: Evaluator,
+    evaluator: Evaluator,
     timeout: Span,
 }
 
 impl Probe for IcmpProbe {
-    fn is_able() -> bool {
-        right_to_ping().is_ok()
+    fn is_supported() -> bool {
+        check_ping_permission().is_ok()
     }
 
     fn prepare(context: &ProbeContext, spec: &MonitorSpec) -> Result<Self, Failure> {
-        let refuse = |rule: String| Failure::unsupported(Reason::UnsupportedSpec, rule);
+        let invalid = |rule: String| Failure::unsupported(Reason::UnsupportedSpec, rule);
         let endpoint =
-            parse_endpoint(&spec.target).map_err(|rule| refuse(format!("target {rule}")))?;
-        let policy = |rule: EgressViolation| Failure::policy(Reason::PolicyAddress, &rule);
+            parse_endpoint(&spec.target).map_err(|rule| invalid(format!("target {rule}")))?;
+        let denied = |rule: EgressViolation| Failure::policy(Reason::PolicyAddress, &rule);
         Ok(Self {
-            destination: context.0.egress.check_url_host(&endpoint.url).map_err(policy)?,
+            destination: context.0.egress.check_url_host(&endpoint.url).map_err(denied)?,
             route: Route::new(&spec.network),
             options: spec.icmp.clone(),
-            judge: Evaluator::new(spec).map_err(|problem| refuse(problem.to_string()))?,
+            evaluator: Evaluator::new(spec).map_err(|error| invalid(error.to_string()))?,
             timeout: spec.timeout(),
         })
     }
 
-    async fn run(&self, context: &ProbeContext, _check: &CheckId<'_>) -> Ended {
-        timed!(self.timeout, |deadline, seen| match self
-            .ping(context, &mut deadline, &mut seen)
+    async fn run(&self, context: &ProbeContext, _check: &CheckId<'_>) -> ProbeOutput {
+        timed!(self.timeout, |deadline, observation| match self
+            .ping(context, &mut deadline, &mut observation)
             .await
         {
             Ok(()) => self
-                .judge
-                .evaluate(&seen, &ResponseData::default(), context.0.time.unix_ms())
+                .evaluator
+                .evaluate(&observation, &ResponseData::default(), context.0.time.unix_ms())
                 .map_err(Failure::from),
             Err(failure) => Err(failure),
         })
@@ -89,193 +89,193 @@ impl IcmpProbe {
         &self,
         context: &ProbeContext,
         deadline: &mut Deadline<'_>,
-        seen: &mut Observation,
+        observation: &mut Observation,
     ) -> Result<(), Failure> {
-        let addresses = self.addresses(context, deadline, seen).await?;
+        let addresses = self.resolve_addresses(context, deadline, observation).await?;
         let (round, all_sent) = match &*addresses {
-            [only] => {
+            [address] => {
                 let mut round =
-                    self.first(context, std::iter::once(*only), deadline.end(), seen)?;
-                let all_sent = self.others(&mut round, deadline).await?;
-                hear_out(&round, deadline).await;
+                    self.start_first_reachable(context, std::iter::once(*address), deadline.expires_at(), observation)?;
+                let all_sent = self.send_remaining(&mut round, deadline).await?;
+                wait_for_responses(&round, deadline).await;
                 (round, all_sent)
             }
             // Box the future, because few targets have more than one address.
-            several => Box::pin(self.any(context, several, deadline, seen)).await?,
+            candidates => Box::pin(self.ping_each_address(context, candidates, deadline, observation)).await?,
         };
 
-        seen.address = Some(SocketAddr::new(round.to, 0));
+        observation.address = Some(SocketAddr::new(round.address, 0));
         let summary = round.summary();
-        add(&mut seen.phases.processing, summary.mean);
-        let judged = if all_sent { self.loss(&round, &summary) } else { Err(self.unsent(seen)) };
-        seen.details_mut().icmp = Some(summary.facts);
-        judged
+        add_duration(&mut observation.phases.processing, summary.mean_rtt);
+        let result = if all_sent { self.evaluate_loss(&round, &summary) } else { Err(self.send_timeout_failure(observation)) };
+        observation.details_mut().icmp = Some(summary.stats);
+        result
     }
 
     /// Pings each address in turn until one replies. Late replies from earlier addresses still
     /// count.
-    async fn any(
+    async fn ping_each_address(
         &self,
         context: &ProbeContext,
         addresses: &[IpAddr],
         deadline: &mut Deadline<'_>,
-        seen: &mut Observation,
-    ) -> Result<(Round, bool), Failure> {
-        let mut left = addresses.iter().copied().take(CONNECT_ADDRESSES).peekable();
-        let mut silent: Vec<Round> = Vec::new();
+        observation: &mut Observation,
+    ) -> Result<(PingRound, bool), Failure> {
+        let mut remaining = addresses.iter().copied().take(MAX_CONNECT_ADDRESSES).peekable();
+        let mut unanswered_rounds: Vec<PingRound> = Vec::new();
         let (round, all_sent) = loop {
             let mut round =
-                match (self.first(context, &mut left, deadline.end(), seen), silent.pop()) {
-                    (Ok(round), earlier) => {
-                        silent.extend(earlier);
+                match (self.start_first_reachable(context, &mut remaining, deadline.expires_at(), observation), unanswered_rounds.pop()) {
+                    (Ok(round), previous) => {
+                        unanswered_rounds.extend(previous);
                         round
                     }
                     // No other address is reachable, so spend the remaining time waiting for the
                     // previous one.
-                    (Err(_), Some(earlier)) => {
-                        hear_out(&earlier, deadline).await;
-                        break (earlier, true);
+                    (Err(_), Some(previous)) => {
+                        wait_for_responses(&previous, deadline).await;
+                        break (previous, true);
                     }
                     (Err(failure), None) => return Err(failure),
                 };
 
-            let all_sent = self.others(&mut round, deadline).await?;
-            let another = left.peek().is_some() && self.has_time(deadline);
-            if another {
+            let all_sent = self.send_remaining(&mut round, deadline).await?;
+            let can_try_next = remaining.peek().is_some() && self.has_time_for_next_address(deadline);
+            if can_try_next {
                 // Ignore a timeout, because the reply count is checked below.
-                let _over = tokio::time::timeout(PING_PATIENCE, round.complete()).await;
+                let _result = tokio::time::timeout(PING_FALLBACK_DELAY, round.wait_until_complete()).await;
             }
-            if !another || round.summary().facts.received > 0 {
-                hear_out(&round, deadline).await;
+            if !can_try_next || round.summary().stats.received > 0 {
+                wait_for_responses(&round, deadline).await;
                 break (round, all_sent);
             }
-            silent.push(round);
+            unanswered_rounds.push(round);
         };
 
-        let replied = |round: &Round| round.summary().facts.received > 0;
-        let late = silent.into_iter().find(replied).filter(|_| !replied(&round));
-        Ok(late.map_or((round, all_sent), |late| (late, true)))
+        let has_reply = |round: &PingRound| round.summary().stats.received > 0;
+        let late_round = unanswered_rounds.into_iter().find(has_reply).filter(|_| !has_reply(&round));
+        Ok(late_round.map_or((round, all_sent), |late_round| (late_round, true)))
     }
 
     /// Returns `true` if there is time to wait for the current address and then send all requests
     /// to the next.
-    fn has_time(&self, deadline: &Deadline<'_>) -> bool {
-        let needed = self.options.spacing.0 * u32::from(self.options.packets);
-        deadline.remaining(clock::monotonic()) >= needed + PING_PATIENCE
+    fn has_time_for_next_address(&self, deadline: &Deadline<'_>) -> bool {
+        let send_duration = self.options.spacing.0 * u32::from(self.options.packets);
+        deadline.remaining(clock::monotonic()) >= send_duration + PING_FALLBACK_DELAY
     }
 
     /// Returns the addresses allowed by the egress policy, in the order to try them.
-    async fn addresses(
+    async fn resolve_addresses(
         &self,
         context: &ProbeContext,
         deadline: &mut Deadline<'_>,
-        seen: &mut Observation,
+        observation: &mut Observation,
     ) -> Result<Cow<'_, [IpAddr]>, Failure> {
-        let found = self.route.addresses(context, &self.destination, deadline, seen).await?;
+        let resolved = self.route.resolve(context, &self.destination, deadline, observation).await?;
         // Most targets are a single IPv4 address, which needs no conversion.
-        if let [IpAddr::V4(_)] = *found {
-            return Ok(found);
+        if let [IpAddr::V4(_)] = *resolved {
+            return Ok(resolved);
         }
-        let addresses: Vec<IpAddr> = found.iter().map(IpAddr::to_canonical).collect();
-        Ok(in_order(&addresses).collect::<Vec<_>>().into())
+        let addresses: Vec<IpAddr> = resolved.iter().map(IpAddr::to_canonical).collect();
+        Ok(interleave_families(&addresses).collect::<Vec<_>>().into())
     }
 
     /// Starts a round with the first address that is reachable from this host.
-    fn first(
+    fn start_first_reachable(
         &self,
         context: &ProbeContext,
         addresses: impl Iterator<Item = IpAddr>,
-        end: std::time::Instant,
-        seen: &mut Observation,
-    ) -> Result<Round, Failure> {
-        let mut refused = None;
-        for to in addresses {
-            seen.address = Some(SocketAddr::new(to, 0));
-            match self.begin(context, to, end) {
+        deadline: std::time::Instant,
+        observation: &mut Observation,
+    ) -> Result<PingRound, Failure> {
+        let mut first_failure = None;
+        for address in addresses {
+            observation.address = Some(SocketAddr::new(address, 0));
+            match self.start_round(context, address, deadline) {
                 Ok(round) => return Ok(round),
                 Err(failure) if failure.reason == Reason::UnsupportedFamily => {
-                    refused.get_or_insert(failure);
+                    first_failure.get_or_insert(failure);
                 }
                 Err(failure) => return Err(failure),
             }
         }
 
-        let none = || Failure::target(Reason::DnsNoAddress, "the target has no address");
-        Err(refused.unwrap_or_else(none))
+        let no_address = || Failure::target(Reason::DnsNoAddress, "the target has no address");
+        Err(first_failure.unwrap_or_else(no_address))
     }
 
-    fn begin(
+    fn start_round(
         &self,
         context: &ProbeContext,
-        to: IpAddr,
-        end: std::time::Instant,
-    ) -> Result<Round, Failure> {
-        let flavour = Flavour {
-            version: Version::of(to),
+        address: IpAddr,
+        deadline: std::time::Instant,
+    ) -> Result<PingRound, Failure> {
+        let config = SocketConfig {
+            version: Version::for_address(address),
             ttl: self.options.ttl,
             dont_fragment: self.options.dont_fragment,
         };
-        let socket = context.0.pings.get(flavour).map_err(|error| no_socket(&error))?;
-        let mut round = Round::new(socket, to, self.options.packets, self.options.size, end);
-        round.send().map_err(|error| not_sent(to, &error))?;
+        let socket = context.0.icmp_sockets.get(config).map_err(|error| socket_failure(&error))?;
+        let mut round = PingRound::new(socket, address, self.options.packets, self.options.size, deadline);
+        round.send().map_err(|error| send_failure(address, &error))?;
         Ok(round)
     }
 
     /// Sends the remaining requests, `spacing` apart. Returns `false` if the deadline passes first.
-    async fn others(
+    async fn send_remaining(
         &self,
-        round: &mut Round,
+        round: &mut PingRound,
         deadline: &mut Deadline<'_>,
     ) -> Result<bool, Failure> {
-        let first = clock::monotonic();
-        for number in 1..u32::from(self.options.packets) {
-            let due = Instant::from_std(first + self.options.spacing.0 * number);
-            if deadline.within(Phase::Processing, tokio::time::sleep_until(due)).await.is_err() {
+        let start = clock::monotonic();
+        for index in 1..u32::from(self.options.packets) {
+            let due = Instant::from_std(start + self.options.spacing.0 * index);
+            if deadline.run_phase(Phase::Processing, tokio::time::sleep_until(due)).await.is_err() {
                 return Ok(false);
             }
-            round.send().map_err(|error| not_sent(round.to, &error))?;
+            round.send().map_err(|error| send_failure(round.address, &error))?;
         }
         Ok(true)
     }
 
     /// Returns an error if there were no replies, or if the agent's host may have caused packet
     /// loss.
-    fn loss(&self, round: &Round, summary: &Summary) -> Result<(), Failure> {
-        let facts = &summary.facts;
-        if facts.received < facts.sent && round.overflowed() {
+    fn evaluate_loss(&self, round: &PingRound, summary: &PingSummary) -> Result<(), Failure> {
+        let stats = &summary.stats;
+        if stats.received < stats.sent && round.has_overflowed() {
             let message = "the agent's host had no room for all replies";
             return Err(Failure::unsupported(Reason::AgentFault, message));
         }
-        if facts.received < facts.sent && round.is_broken() {
+        if stats.received < stats.sent && round.is_broken() {
             let message = "the agent's host stopped handing over replies";
             return Err(Failure::unsupported(Reason::AgentFault, message));
         }
-        if facts.received > 0 {
+        if stats.received > 0 {
             return Ok(());
         }
 
-        let to = round.to;
-        if let Some((fault, by)) = summary.fault {
-            let by = by.map_or_else(|| "a router".to_owned(), |by| by.to_string());
-            let message = format!("{to} was not reached: {by} says that {fault}");
+        let address = round.address;
+        if let Some((error, sender)) = summary.last_error {
+            let sender = sender.map_or_else(|| "a router".to_owned(), |sender| sender.to_string());
+            let message = format!("{address} was not reached: {sender} says that {error}");
             return Err(Failure::target(Reason::IcmpUnreachable, message));
         }
-        let message = match facts.sent {
-            1 => format!("{to} did not answer an echo request within {}", self.timeout),
-            sent => format!("{to} answered none of {sent} echo requests within {}", self.timeout),
+        let message = match stats.sent {
+            1 => format!("{address} did not answer an echo request within {}", self.timeout),
+            sent => format!("{address} answered none of {sent} echo requests within {}", self.timeout),
         };
         Err(Failure::target(Reason::IcmpNoReply, message))
     }
 
     /// Returns the failure for a check that timed out before sending all its requests. Monitor
     /// validation guarantees enough time unless the DNS lookup is slow.
-    fn unsent(&self, seen: &Observation) -> Failure {
-        let needed = self.options.spacing.0 * u32::from(self.options.packets);
-        let looking_up = seen.phases.resolve.unwrap_or_default();
-        if looking_up + needed > self.timeout.0 {
+    fn send_timeout_failure(&self, observation: &Observation) -> Failure {
+        let send_duration = self.options.spacing.0 * u32::from(self.options.packets);
+        let resolve_time = observation.phases.resolve.unwrap_or_default();
+        if resolve_time + send_duration > self.timeout.0 {
             let message = format!(
                 "resolving the name took {} ms, which left too little of {} for all echo requests",
-                looking_up.as_millis(),
+                resolve_time.as_millis(),
                 self.timeout
             );
             return Failure::target(Reason::TimeoutResolve, message).before_target();
@@ -286,15 +286,15 @@ impl IcmpProbe {
 }
 
 /// Waits until the deadline for a round's outstanding responses.
-async fn hear_out(round: &Round, deadline: &mut Deadline<'_>) {
-    if deadline.within(Phase::Processing, round.complete()).await.is_err() {
-        round.look();
+async fn wait_for_responses(round: &PingRound, deadline: &mut Deadline<'_>) {
+    if deadline.run_phase(Phase::Processing, round.wait_until_complete()).await.is_err() {
+        round.drain_socket();
     }
 }
 
 /// The privilege that allows this process to ping.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
-pub enum Right {
+pub enum PingPermission {
     /// The process's group is in `net.ipv4.ping_group_range`.
     PingSockets,
     /// The process has `CAP_NET_RAW`.
@@ -303,23 +303,23 @@ pub enum Right {
 
 /// Checks whether this process can ping over IPv4 or IPv6. If it can't, returns the failure that
 /// every ICMP check would report.
-pub fn right_to_ping() -> Result<Right, Failure> {
+pub fn check_ping_permission() -> Result<PingPermission, Failure> {
     let open = |version| {
-        let flavour = Flavour { version, ttl: None, dont_fragment: false };
-        socket::open(flavour, 0)
-            .map(|(_, raw)| if raw { Right::RawSockets } else { Right::PingSockets })
+        let config = SocketConfig { version, ttl: None, dont_fragment: false };
+        socket::open(config, 0)
+            .map(|(_, is_raw)| if is_raw { PingPermission::RawSockets } else { PingPermission::PingSockets })
     };
     open(Version::V4)
         .or_else(|error| open(Version::V6).map_err(|_| error))
-        .map_err(|error| no_socket(&error))
+        .map_err(|error| socket_failure(&error))
 }
 
-fn no_socket(error: &io::Error) -> Failure {
+fn socket_failure(error: &io::Error) -> Failure {
     if error.kind() == ErrorKind::PermissionDenied {
         let message = "the agent may not ping: its group is not within net.ipv4.ping_group_range, and it has no CAP_NET_RAW";
         return Failure::unsupported(Reason::UnsupportedPermission, message);
     }
-    Failure::of_this_host(error).unwrap_or_else(|| {
+    Failure::from_local_error(error).unwrap_or_else(|| {
         let message = format!("the agent's host opens no socket for pings: {error}");
         Failure::unsupported(Reason::AgentFault, message)
     })
@@ -327,9 +327,9 @@ fn no_socket(error: &io::Error) -> Failure {
 
 /// Returns the failure for a request that couldn't be sent, attributed to the agent rather than the
 /// target.
-fn not_sent(to: IpAddr, error: &io::Error) -> Failure {
+fn send_failure(address: IpAddr, error: &io::Error) -> Failure {
     let unsupported =
-        |reason, what: &str| Failure::unsupported(reason, format!("the agent's host {what} {to}"));
+        |reason, description: &str| Failure::unsupported(reason, format!("the agent's host {description} {address}"));
     match error.kind() {
         ErrorKind::NetworkUnreachable | ErrorKind::HostUnreachable => {
             unsupported(Reason::UnsupportedFamily, "has no route to")
@@ -342,7 +342,7 @@ fn not_sent(to: IpAddr, error: &io::Error) -> Failure {
         _ if error.raw_os_error() == Some(libc::EMSGSIZE) => {
             unsupported(Reason::UnsupportedSpec, "cannot send packets of this size to")
         }
-        _ => Failure::of_this_host(error)
+        _ => Failure::from_local_error(error)
             .unwrap_or_else(|| unsupported(Reason::AgentFault, "could not send to")),
     }
 }

@@ -7,14 +7,14 @@
 //! An ICMP error quotes only the start of the request, which may exclude the token (RFC 792). In
 //! that case, the request is identified by its sequence number and destination.
 
-use super::fault::Fault;
+use super::fault::IcmpError;
 use std::net::{IpAddr, Ipv4Addr, Ipv6Addr};
 
 /// Size of the ICMP header: type, code, checksum, identifier and sequence number.
 pub(super) const HEADER_BYTES: usize = 8;
 const TOKEN_BYTES: usize = 16;
 /// Maximum size of a request, chosen to fit in an Ethernet frame.
-pub(super) const REQUEST_BYTES: usize = HEADER_BYTES + 1_472;
+pub(super) const MAX_REQUEST_BYTES: usize = HEADER_BYTES + 1_472;
 
 /// ICMP or ICMPv6.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
@@ -25,12 +25,12 @@ pub enum Version {
 
 impl Version {
     /// Returns the ICMP version for the family of `address`.
-    pub(super) fn of(address: IpAddr) -> Self {
+    pub(super) fn for_address(address: IpAddr) -> Self {
         if address.is_ipv6() { Self::V6 } else { Self::V4 }
     }
 
     /// Returns the ICMP type numbers for echo request and echo reply.
-    pub(super) fn echo(self) -> (u8, u8) {
+    pub(super) fn echo_types(self) -> (u8, u8) {
         match self {
             Self::V4 => (8, 0),
             Self::V6 => (128, 129),
@@ -51,7 +51,7 @@ impl Token {
         (self.serial & 0xffff) as u16
     }
 
-    fn read(payload: &[u8]) -> Option<Self> {
+    fn parse(payload: &[u8]) -> Option<Self> {
         let (nonce, rest) = payload.split_first_chunk()?;
         let (serial, _) = rest.split_first_chunk()?;
         Some(Self { nonce: u64::from_be_bytes(*nonce), serial: u64::from_be_bytes(*serial) })
@@ -62,12 +62,12 @@ impl Token {
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub enum Message {
     Reply(Token),
-    Fault(Fault, Quoted),
+    Error(IcmpError, QuotedRequest),
 }
 
 /// The part of a request that is quoted in an ICMP error.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
-pub struct Quoted {
+pub struct QuotedRequest {
     pub(super) id: u16,
     pub(super) sequence: u16,
     pub(super) token: Option<Token>,
@@ -77,22 +77,22 @@ pub struct Quoted {
 
 /// Encodes an echo request with `payload_len` bytes of payload into `buffer`, and returns the
 /// packet.
-pub(super) fn request(
+pub(super) fn encode_request(
     version: Version,
     id: u16,
     token: Token,
-    payload: u16,
-    buffer: &mut [u8; REQUEST_BYTES],
+    payload_len: u16,
+    buffer: &mut [u8; MAX_REQUEST_BYTES],
 ) -> &[u8] {
-    let payload = usize::from(payload).clamp(TOKEN_BYTES, REQUEST_BYTES - HEADER_BYTES);
-    let packet = &mut buffer[..HEADER_BYTES + payload];
-    packet[..4].copy_from_slice(&[version.echo().0, 0, 0, 0]);
+    let payload_len = usize::from(payload_len).clamp(TOKEN_BYTES, MAX_REQUEST_BYTES - HEADER_BYTES);
+    let packet = &mut buffer[..HEADER_BYTES + payload_len];
+    packet[..4].copy_from_slice(&[version.echo_types().0, 0, 0, 0]);
     packet[4..6].copy_from_slice(&id.to_be_bytes());
     packet[6..8].copy_from_slice(&token.sequence().to_be_bytes());
     packet[8..16].copy_from_slice(&token.nonce.to_be_bytes());
     packet[16..24].copy_from_slice(&token.serial.to_be_bytes());
-    for (place, byte) in packet[24..].iter_mut().enumerate() {
-        *byte = (place & 0xff) as u8;
+    for (index, byte) in packet[24..].iter_mut().enumerate() {
+        *byte = (index & 0xff) as u8;
     }
 
     // The kernel computes the checksum for ping sockets and for IPv6, where it also covers the
@@ -106,9 +106,9 @@ pub(super) fn request(
 
 /// Computes the Internet checksum (RFC 1071). The checksum field in `bytes` must be zero.
 fn checksum(bytes: &[u8]) -> u16 {
-    let (pairs, last) = bytes.as_chunks::<2>();
+    let (pairs, remainder) = bytes.as_chunks::<2>();
     let sum: u32 = pairs.iter().map(|pair| u32::from(u16::from_be_bytes(*pair))).sum();
-    let mut sum = sum + last.first().map_or(0, |byte| u32::from(*byte) << 8);
+    let mut sum = sum + remainder.first().map_or(0, |byte| u32::from(*byte) << 8);
     while sum > 0xffff {
         sum = (sum & 0xffff) + (sum >> 16);
     }
@@ -117,68 +117,68 @@ fn checksum(bytes: &[u8]) -> u16 {
 
 /// Parses an ICMP message that has no IP header. Returns `None` unless it is an echo reply or an
 /// error.
-pub fn read(version: Version, message: &[u8]) -> Option<Message> {
+pub fn parse(version: Version, message: &[u8]) -> Option<Message> {
     let (header, rest) = message.split_first_chunk::<HEADER_BYTES>()?;
     let (kind, code) = (header[0], header[1]);
-    if kind == version.echo().1 {
-        return Token::read(rest).map(Message::Reply);
+    if kind == version.echo_types().1 {
+        return Token::parse(rest).map(Message::Reply);
     }
 
-    let fault = Fault::new(version, kind, code)?;
+    let error = IcmpError::new(version, kind, code)?;
     let (destination, request) = match version {
-        Version::V4 => embedded_v4(rest)?,
-        Version::V6 => embedded_v6(rest)?,
+        Version::V4 => parse_embedded_ipv4(rest)?,
+        Version::V6 => parse_embedded_ipv6(rest)?,
     };
-    Some(Message::Fault(fault, quoted(version, request, Some(destination))?))
+    Some(Message::Error(error, parse_quoted_request(version, request, Some(destination))?))
 }
 
 /// Removes the IPv4 header, which raw sockets include.
-pub fn without_header(packet: &[u8]) -> Option<&[u8]> {
+pub fn strip_ipv4_header(packet: &[u8]) -> Option<&[u8]> {
     let length = usize::from(packet.first()? & 0x0f) * 4;
     packet.get(length.max(20)..)
 }
 
 /// Parses the start of a request as quoted in an ICMP error.
-pub(super) fn quoted(
+pub(super) fn parse_quoted_request(
     version: Version,
     request: &[u8],
     destination: Option<IpAddr>,
-) -> Option<Quoted> {
+) -> Option<QuotedRequest> {
     let (header, payload) = request.split_first_chunk::<HEADER_BYTES>()?;
     let [kind, 0, _, _, id_high, id_low, sequence_high, sequence_low] = *header else {
         return None;
     };
-    (kind == version.echo().0).then(|| Quoted {
+    (kind == version.echo_types().0).then(|| QuotedRequest {
         id: u16::from_be_bytes([id_high, id_low]),
         sequence: u16::from_be_bytes([sequence_high, sequence_low]),
-        token: Token::read(payload),
+        token: Token::parse(payload),
         destination,
     })
 }
 
-fn embedded_v4(packet: &[u8]) -> Option<(IpAddr, &[u8])> {
+fn parse_embedded_ipv4(packet: &[u8]) -> Option<(IpAddr, &[u8])> {
     const ICMP: u8 = 1;
     let header = packet.first_chunk::<20>()?;
     let fragment = u16::from_be_bytes([header[6], header[7]]) & 0x1fff;
     if header[0] >> 4 != 4 || header[9] != ICMP || fragment != 0 {
         return None;
     }
-    let to = Ipv4Addr::from([header[16], header[17], header[18], header[19]]);
-    Some((to.into(), without_header(packet)?))
+    let destination = Ipv4Addr::from([header[16], header[17], header[18], header[19]]);
+    Some((destination.into(), strip_ipv4_header(packet)?))
 }
 
-fn embedded_v6(packet: &[u8]) -> Option<(IpAddr, &[u8])> {
+fn parse_embedded_ipv6(packet: &[u8]) -> Option<(IpAddr, &[u8])> {
     const ICMPV6: u8 = 58;
     const FRAGMENT: u8 = 44;
     let (header, rest) = packet.split_first_chunk::<40>()?;
     if header[0] >> 4 != 6 {
         return None;
     }
-    let to = Ipv6Addr::from(*header[24..].first_chunk::<16>()?);
+    let destination = Ipv6Addr::from(*header[24..].first_chunk::<16>()?);
     match header[6] {
-        ICMPV6 => Some((to.into(), rest)),
+        ICMPV6 => Some((destination.into(), rest)),
         FRAGMENT => match rest.split_first_chunk::<8>()? {
-            ([ICMPV6, _, 0, low, ..], request) if low & 0xf8 == 0 => Some((to.into(), request)),
+            ([ICMPV6, _, 0, offset_low, ..], request) if offset_low & 0xf8 == 0 => Some((destination.into(), request)),
             _ => None,
         },
         _ => None,
@@ -192,12 +192,12 @@ mod tests {
 
     const TOKEN: Token = Token { nonce: 0x0102_0304_0506_0708, serial: 0x2_0009 };
 
-    fn sent(version: Version) -> Vec<u8> {
-        request(version, 77, TOKEN, 32, &mut [0; REQUEST_BYTES]).to_vec()
+    fn echo_request(version: Version) -> Vec<u8> {
+        encode_request(version, 77, TOKEN, 32, &mut [0; MAX_REQUEST_BYTES]).to_vec()
     }
 
     /// Builds an ICMP error that quotes an IP header and the first `quoted_len` bytes of a request.
-    fn error(version: Version, kind: u8, code: u8, keep: usize) -> Vec<u8> {
+    fn error_message(version: Version, kind: u8, code: u8, quoted_len: usize) -> Vec<u8> {
         let mut message = vec![kind, code, 0, 0, 0, 0, 0, 0];
         match version {
             Version::V4 => {
@@ -210,68 +210,68 @@ mod tests {
                 message.extend(Ipv6Addr::LOCALHOST.octets());
             }
         }
-        message.extend(&sent(version)[..keep]);
+        message.extend(&echo_request(version)[..quoted_len]);
         message
     }
 
     #[test]
-    fn a_request_sums_up_to_nothing() {
-        let packet = sent(Version::V4);
+    fn request_has_valid_checksum() {
+        let packet = echo_request(Version::V4);
         assert_eq!(packet.len(), HEADER_BYTES + 32);
         assert_eq!(checksum(&packet), 0);
         assert_eq!(checksum(&[0x01]), !0x0100);
     }
 
     #[test]
-    fn a_reply_brings_its_token_back() {
+    fn reply_contains_request_token() {
         for version in [Version::V4, Version::V6] {
-            let mut reply = sent(version);
-            assert_eq!(read(version, &reply), None, "a request is no reply");
-            reply[0] = version.echo().1;
-            assert_eq!(read(version, &reply), Some(Message::Reply(TOKEN)));
-            assert_eq!(read(version, &reply[..HEADER_BYTES + 15]), None, "too short");
+            let mut reply = echo_request(version);
+            assert_eq!(parse(version, &reply), None, "a request is no reply");
+            reply[0] = version.echo_types().1;
+            assert_eq!(parse(version, &reply), Some(Message::Reply(TOKEN)));
+            assert_eq!(parse(version, &reply[..HEADER_BYTES + 15]), None, "too short");
         }
     }
 
     #[test]
-    fn an_error_quotes_its_request_whole_or_only_the_header() {
-        for (version, kind, code, to) in [
+    fn parses_fully_and_partially_quoted_requests() {
+        for (version, kind, code, destination) in [
             (Version::V4, 3, 1, IpAddr::from([192, 0, 2, 9])),
             (Version::V6, 3, 0, Ipv6Addr::LOCALHOST.into()),
         ] {
-            for (keep, token) in [(40, Some(TOKEN)), (24, Some(TOKEN)), (8, None)] {
-                let message = error(version, kind, code, keep);
-                let Some(Message::Fault(fault, quoted)) = read(version, &message) else {
-                    panic!("{version:?} {keep}");
+            for (quoted_len, token) in [(40, Some(TOKEN)), (24, Some(TOKEN)), (8, None)] {
+                let message = error_message(version, kind, code, quoted_len);
+                let Some(Message::Error(icmp_error, quoted)) = parse(version, &message) else {
+                    panic!("{version:?} {quoted_len}");
                 };
-                assert_eq!((fault.kind, fault.code), (kind, code));
-                let expected = Quoted { id: 77, sequence: 9, token, destination: Some(to) };
+                assert_eq!((icmp_error.kind, icmp_error.code), (kind, code));
+                let expected = QuotedRequest { id: 77, sequence: 9, token, destination: Some(destination) };
                 assert_eq!(quoted, expected);
             }
-            assert_eq!(read(version, &error(version, kind, code, 7)), None);
+            assert_eq!(parse(version, &error_message(version, kind, code, 7)), None);
         }
     }
 
     #[test]
-    fn an_error_about_something_else_is_not_ours() {
-        let mut udp = error(Version::V4, 3, 3, 40);
+    fn unrelated_errors_are_ignored() {
+        let mut udp = error_message(Version::V4, 3, 3, 40);
         udp[8 + 9] = 17;
-        assert_eq!(read(Version::V4, &udp), None);
-        let mut later_fragment = error(Version::V4, 3, 1, 40);
+        assert_eq!(parse(Version::V4, &udp), None);
+        let mut later_fragment = error_message(Version::V4, 3, 1, 40);
         later_fragment[8 + 7] = 1;
-        assert_eq!(read(Version::V4, &later_fragment), None);
-        let redirect = error(Version::V4, 5, 1, 40);
-        assert_eq!(read(Version::V4, &redirect), None);
+        assert_eq!(parse(Version::V4, &later_fragment), None);
+        let redirect = error_message(Version::V4, 5, 1, 40);
+        assert_eq!(parse(Version::V4, &redirect), None);
     }
 
     proptest! {
         #[test]
-        fn no_bytes_do_harm(bytes in proptest::collection::vec(any::<u8>(), 0..200)) {
+        fn parsing_arbitrary_bytes_does_not_panic(bytes in proptest::collection::vec(any::<u8>(), 0..200)) {
             for version in [Version::V4, Version::V6] {
-                let _read = read(version, &bytes);
-                let _quoted = quoted(version, &bytes, None);
+                let _read = parse(version, &bytes);
+                let _quoted = parse_quoted_request(version, &bytes, None);
             }
-            let _rest = without_header(&bytes);
+            let _rest = strip_ipv4_header(&bytes);
         }
     }
 }

@@ -1,8 +1,8 @@
 //! Tracks the echo requests of one check and their responses.
 
-use super::fault::Fault;
+use super::fault::IcmpError;
 use super::shared::{PingSocket, lock};
-use crate::probe::limits::LAST_LOOKS;
+use crate::probe::limits::MAX_FINAL_POLLS;
 use hyperverge_protocol::outcome::IcmpFacts;
 use std::io;
 use std::net::IpAddr;
@@ -12,55 +12,55 @@ use tokio::sync::Notify;
 
 /// The response to one echo request.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
-pub(super) enum Answer {
+pub(super) enum PingResponse {
     /// An echo reply, with its round-trip time.
     Reply(Duration),
     /// An ICMP error, with the address of its sender.
-    Fault(Fault, Option<IpAddr>),
+    Error(IcmpError, Option<IpAddr>),
 }
 
 /// Collects a check's responses from the task that reads the socket.
 #[derive(Debug)]
-pub(super) struct Heard {
-    tally: Mutex<Tally>,
-    all: Notify,
+pub(super) struct ResponseCollector {
+    state: Mutex<CollectorState>,
+    completed: Notify,
     /// Responses received after this time are ignored.
-    end: Instant,
+    deadline: Instant,
 }
 
 #[derive(Debug)]
-struct Tally {
-    answers: Vec<Option<Answer>>,
-    open: usize,
+struct CollectorState {
+    responses: Vec<Option<PingResponse>>,
+    pending: usize,
 }
 
-impl Heard {
+impl ResponseCollector {
     /// Creates a collector that expects `request_count` responses by `deadline`.
-    pub(super) fn new(requests: usize, end: Instant) -> Self {
-        let tally = Tally { answers: vec![None; requests], open: requests };
-        Self { tally: Mutex::new(tally), all: Notify::new(), end }
+    pub(super) fn new(request_count: usize, deadline: Instant) -> Self {
+        let state = CollectorState { responses: vec![None; request_count], pending: request_count };
+        Self { state: Mutex::new(state), completed: Notify::new(), deadline }
     }
 
     /// Returns `true` if `at` is after the check's deadline.
-    pub(super) fn is_over(&self, at: Instant) -> bool {
-        at > self.end
+    pub(super) fn is_expired(&self, at: Instant) -> bool {
+        at > self.deadline
     }
 
     /// Returns the number of requests still awaiting a response.
-    pub(super) fn open(&self) -> usize {
-        lock(&self.tally).open
+    pub(super) fn pending_count(&self) -> usize {
+        lock(&self.state).pending
     }
 
     /// Records the response to request `index`, and wakes the check once all responses have
     /// arrived.
-    pub(super) fn hear(&self, index: usize, answer: Answer) {
-        let mut tally = lock(&self.tally);
-        if let Some(place @ None) = tally.answers.get_mut(index) {
-            *place = Some(answer);
-            tally.open -= 1;
-            if tally.open == 0 {
-                drop(tally);
-                self.all.notify_one();
+    pub(super) fn record(&self, index: usize, response: PingResponse) {
+        let mut state = lock(&self.state);
+        if let Some(slot @ None) = state.responses.get_mut(index) {
+            *slot = Some(response);
+            state.pending -= 1;
+            if state.pending == 0 {
+                drop(state);
+                self.completed.notify_one();
             }
         }
     }
@@ -68,55 +68,55 @@ impl Heard {
 
 /// A series of echo requests to one address.
 #[derive(Debug)]
-pub(super) struct Round {
+pub(super) struct PingRound {
     socket: Arc<PingSocket>,
-    heard: Arc<Heard>,
-    pub(super) to: IpAddr,
-    payload: u16,
-    sent: Vec<u64>,
-    dropped_before: u32,
+    collector: Arc<ResponseCollector>,
+    pub(super) address: IpAddr,
+    payload_len: u16,
+    sent_serials: Vec<u64>,
+    initial_drop_count: u32,
 }
 
-impl Drop for Round {
+impl Drop for PingRound {
     fn drop(&mut self) {
-        if self.heard.open() > 0 {
-            self.socket.forget(&self.sent);
+        if self.collector.pending_count() > 0 {
+            self.socket.cancel(&self.sent_serials);
         }
     }
 }
 
-impl Round {
+impl PingRound {
     /// Creates a round of `request_count` requests without sending any.
     pub(super) fn new(
         socket: Arc<PingSocket>,
-        to: IpAddr,
-        requests: u8,
-        payload: u16,
-        end: Instant,
+        address: IpAddr,
+        request_count: u8,
+        payload_len: u16,
+        deadline: Instant,
     ) -> Self {
-        let requests = requests.into();
-        let heard = Arc::new(Heard::new(requests, end));
-        let dropped_before = socket.dropped();
-        Self { socket, heard, to, payload, sent: Vec::with_capacity(requests), dropped_before }
+        let request_count = request_count.into();
+        let collector = Arc::new(ResponseCollector::new(request_count, deadline));
+        let initial_drop_count = socket.drop_count();
+        Self { socket, collector, address, payload_len, sent_serials: Vec::with_capacity(request_count), initial_drop_count }
     }
 
     /// Sends the next request.
     pub(super) fn send(&mut self) -> io::Result<()> {
-        let index = self.sent.len();
-        self.sent.push(self.socket.send(self.to, self.payload, &self.heard, index)?);
+        let index = self.sent_serials.len();
+        self.sent_serials.push(self.socket.send(self.address, self.payload_len, &self.collector, index)?);
         Ok(())
     }
 
     /// Waits until every request has a response.
-    pub(super) async fn complete(&self) {
-        if self.heard.open() > 0 {
-            self.heard.all.notified().await;
+    pub(super) async fn wait_until_complete(&self) {
+        if self.collector.pending_count() > 0 {
+            self.collector.completed.notified().await;
         }
     }
 
     /// Reads any queued responses before the check times out. See [`PingSocket::drain`].
-    pub(super) fn look(&self) {
-        for _ in 0..LAST_LOOKS {
+    pub(super) fn drain_socket(&self) {
+        for _ in 0..MAX_FINAL_POLLS {
             if self.socket.drain(true) {
                 return;
             }
@@ -130,51 +130,51 @@ impl Round {
 
     /// Returns `true` if the kernel dropped packets during this round, so responses may have been
     /// lost.
-    pub(super) fn overflowed(&self) -> bool {
-        self.socket.dropped() != self.dropped_before
+    pub(super) fn has_overflowed(&self) -> bool {
+        self.socket.drop_count() != self.initial_drop_count
     }
 
     /// Returns the statistics so far, the mean round-trip time and the last ICMP error.
-    pub(super) fn summary(&self) -> Summary {
-        let tally = lock(&self.heard.tally);
-        let trips = tally.answers.iter().filter_map(|answer| match answer {
-            Some(Answer::Reply(took)) => Some(*took),
+    pub(super) fn summary(&self) -> PingSummary {
+        let state = lock(&self.collector.state);
+        let rtts = state.responses.iter().filter_map(|response| match response {
+            Some(PingResponse::Reply(rtt)) => Some(*rtt),
             _ => None,
         });
-        let fault = tally.answers.iter().rev().find_map(|answer| match answer {
-            Some(Answer::Fault(fault, by)) => Some((*fault, *by)),
+        let last_error = state.responses.iter().rev().find_map(|response| match response {
+            Some(PingResponse::Error(error, sender)) => Some((*error, *sender)),
             _ => None,
         });
-        Summary { facts: facts(self.sent.len(), trips.clone()), mean: mean(trips), fault }
+        PingSummary { stats: compute_stats(self.sent_serials.len(), rtts.clone()), mean_rtt: mean(rtts), last_error }
     }
 }
 
 /// The result of a round.
 #[derive(Debug)]
-pub(super) struct Summary {
-    pub(super) facts: IcmpFacts,
-    pub(super) mean: Option<Duration>,
-    pub(super) fault: Option<(Fault, Option<IpAddr>)>,
+pub(super) struct PingSummary {
+    pub(super) stats: IcmpFacts,
+    pub(super) mean_rtt: Option<Duration>,
+    pub(super) last_error: Option<(IcmpError, Option<IpAddr>)>,
 }
 
 /// Computes ping statistics from round-trip times given in request order. Most checks have only one
 /// sample.
-fn facts(sent: usize, trips: impl Iterator<Item = Duration> + Clone) -> IcmpFacts {
-    let count = |number: usize| u32::try_from(number).unwrap_or(u32::MAX);
-    let steps = trips.clone().zip(trips.clone().skip(1)).map(|(one, next)| one.abs_diff(next));
+fn compute_stats(sent: usize, rtts: impl Iterator<Item = Duration> + Clone) -> IcmpFacts {
+    let to_u32 = |number: usize| u32::try_from(number).unwrap_or(u32::MAX);
+    let deltas = rtts.clone().zip(rtts.clone().skip(1)).map(|(previous, next)| previous.abs_diff(next));
     IcmpFacts {
-        sent: count(sent),
-        received: count(trips.clone().count()),
-        min_us: trips.clone().min().map(micros),
-        mean_us: mean(trips.clone()).map(micros),
-        max_us: trips.max().map(micros),
-        jitter_us: mean(steps).map(micros),
+        sent: to_u32(sent),
+        received: to_u32(rtts.clone().count()),
+        min_us: rtts.clone().min().map(micros),
+        mean_us: mean(rtts.clone()).map(micros),
+        max_us: rtts.max().map(micros),
+        jitter_us: mean(deltas).map(micros),
     }
 }
 
-fn mean(all: impl Iterator<Item = Duration> + Clone) -> Option<Duration> {
-    let count = u32::try_from(all.clone().count()).ok()?;
-    all.sum::<Duration>().checked_div(count)
+fn mean(durations: impl Iterator<Item = Duration> + Clone) -> Option<Duration> {
+    let count = u32::try_from(durations.clone().count()).ok()?;
+    durations.sum::<Duration>().checked_div(count)
 }
 
 fn micros(duration: Duration) -> u64 {
@@ -186,25 +186,25 @@ mod tests {
     use super::*;
 
     #[test]
-    fn facts_are_those_of_the_replies_in_the_order_of_their_requests() {
+    fn stats_are_computed_in_request_order() {
         let ms = Duration::from_millis;
-        let facts = facts(5, [ms(10), ms(30), ms(20)].into_iter());
-        assert_eq!((facts.sent, facts.received, facts.loss_percent()), (5, 3, 40));
-        assert_eq!((facts.min_us, facts.max_us), (Some(10_000), Some(30_000)));
-        assert_eq!((facts.mean_us, facts.jitter_us), (Some(20_000), Some(15_000)));
-        let single = super::facts(1, [ms(7)].into_iter());
+        let stats = compute_stats(5, [ms(10), ms(30), ms(20)].into_iter());
+        assert_eq!((stats.sent, stats.received, stats.loss_percent()), (5, 3, 40));
+        assert_eq!((stats.min_us, stats.max_us), (Some(10_000), Some(30_000)));
+        assert_eq!((stats.mean_us, stats.jitter_us), (Some(20_000), Some(15_000)));
+        let single = super::compute_stats(1, [ms(7)].into_iter());
         assert_eq!((single.mean_us, single.jitter_us), (Some(7_000), None));
-        assert_eq!(super::facts(2, [].into_iter()).mean_us, None);
+        assert_eq!(super::compute_stats(2, [].into_iter()).mean_us, None);
     }
 
     #[test]
-    fn only_the_first_answer_counts() {
-        let heard = Heard::new(2, crate::clock::monotonic());
-        heard.hear(1, Answer::Reply(Duration::from_millis(5)));
-        heard.hear(1, Answer::Reply(Duration::from_millis(9)));
-        heard.hear(7, Answer::Reply(Duration::from_millis(9)));
-        let tally = lock(&heard.tally);
-        assert_eq!(tally.open, 1);
-        assert_eq!(tally.answers[1], Some(Answer::Reply(Duration::from_millis(5))));
+    fn duplicate_responses_are_ignored() {
+        let collector = ResponseCollector::new(2, crate::clock::monotonic());
+        collector.record(1, PingResponse::Reply(Duration::from_millis(5)));
+        collector.record(1, PingResponse::Reply(Duration::from_millis(9)));
+        collector.record(7, PingResponse::Reply(Duration::from_millis(9)));
+        let state = lock(&collector.state);
+        assert_eq!(state.pending, 1);
+        assert_eq!(state.responses[1], Some(PingResponse::Reply(Duration::from_millis(5))));
     }
 }

@@ -5,13 +5,13 @@
 //! socket, matches messages to requests, and wakes a check only once all its responses have
 //! arrived. Round-trip times end when the kernel receives the reply, not when the task reads it.
 
-use super::fault::Fault;
-use super::packet::{self, Message, Quoted, REQUEST_BYTES, Token, Version};
-use super::round::{Answer, Heard};
-use super::socket::{self, Datagram, Flavour, Inbox};
-use super::stamps::Clocks;
+use super::fault::IcmpError;
+use super::packet::{self, Message, QuotedRequest, MAX_REQUEST_BYTES, Token, Version};
+use super::round::{PingResponse, ResponseCollector};
+use super::socket::{self, Datagram, SocketConfig, RecvBuffer};
+use super::stamps::TimestampConverter;
 use crate::clock;
-use crate::probe::limits::{PING_DRAIN, PING_SEND_ATTEMPTS, PING_SOCKETS};
+use crate::probe::limits::{PING_READ_BATCH_SIZE, MAX_PING_SEND_ATTEMPTS, MAX_PING_SOCKETS};
 use nix::errno::Errno;
 use socket2::{SockAddr, Socket};
 use std::collections::BTreeMap;
@@ -25,11 +25,11 @@ use tokio::io::unix::AsyncFd;
 use tokio::task::JoinHandle;
 
 /// Lower bound for a round-trip time, because zero means "not measured".
-const LEAST_ROUND_TRIP: Duration = Duration::from_micros(1);
+const MIN_ROUND_TRIP: Duration = Duration::from_micros(1);
 
 /// A pool of ping sockets, each opened on first use.
 #[derive(Debug, Default)]
-pub(in crate::probe) struct Sockets(Mutex<BTreeMap<Flavour, Entry>>);
+pub(in crate::probe) struct PingSocketPool(Mutex<BTreeMap<SocketConfig, Entry>>);
 
 #[derive(Debug)]
 struct Entry {
@@ -43,26 +43,26 @@ impl Drop for Entry {
     }
 }
 
-impl Sockets {
+impl PingSocketPool {
     /// Returns the socket for `config`, opening it if necessary. Errors aren't cached, because the
     /// host's settings may change.
-    pub(super) fn get(&self, flavour: Flavour) -> io::Result<Arc<PingSocket>> {
+    pub(super) fn get(&self, config: SocketConfig) -> io::Result<Arc<PingSocket>> {
         let mut entries = lock(&self.0);
-        if let Some(entry) = entries.get(&flavour)
+        if let Some(entry) = entries.get(&config)
             && !entry.reader.is_finished()
             && !entry.socket.is_broken()
         {
             return Ok(Arc::clone(&entry.socket));
         }
 
-        if entries.len() >= PING_SOCKETS {
+        if entries.len() >= MAX_PING_SOCKETS {
             // Close idle sockets, which are referenced only by the pool and their reader task.
             entries.retain(|_, entry| Arc::strong_count(&entry.socket) > 2);
         }
 
-        let socket = Arc::new(PingSocket::open(flavour)?);
-        let reader = tokio::spawn(read(Arc::clone(&socket)));
-        entries.insert(flavour, Entry { socket: Arc::clone(&socket), reader });
+        let socket = Arc::new(PingSocket::open(config)?);
+        let reader = tokio::spawn(read_loop(Arc::clone(&socket)));
+        entries.insert(config, Entry { socket: Arc::clone(&socket), reader });
         Ok(socket)
     }
 }
@@ -72,54 +72,54 @@ impl Sockets {
 pub(super) struct PingSocket {
     socket: AsyncFd<Socket>,
     version: Version,
-    raw: bool,
+    is_raw: bool,
     id: u16,
     nonce: u64,
-    next: AtomicU64,
-    flights: Mutex<BTreeMap<u64, Flight>>,
-    inbox: Mutex<Receiving>,
-    dropped: AtomicU32,
+    next_serial: AtomicU64,
+    in_flight: Mutex<BTreeMap<u64, InFlightRequest>>,
+    recv_state: Mutex<RecvState>,
+    drop_count: AtomicU32,
     /// Whether a read has failed with a fatal error.
     broken: AtomicBool,
 }
 
 #[derive(Debug)]
-struct Receiving {
-    inbox: Inbox,
-    clocks: Clocks,
+struct RecvState {
+    buffer: RecvBuffer,
+    timestamps: TimestampConverter,
 }
 
 /// An echo request that is awaiting a response.
 #[derive(Debug)]
-struct Flight {
-    to: IpAddr,
-    sent: Instant,
-    heard: Arc<Heard>,
+struct InFlightRequest {
+    destination: IpAddr,
+    sent_at: Instant,
+    collector: Arc<ResponseCollector>,
     index: usize,
 }
 
 impl PingSocket {
-    fn open(flavour: Flavour) -> io::Result<Self> {
-        let [a, b, nonce @ .., _, _, _, _, _, _] = clock::random_id();
-        let id = u16::from_be_bytes([a, b]);
-        let (socket, raw) = socket::open(flavour, id)?;
+    fn open(config: SocketConfig) -> io::Result<Self> {
+        let [id_high, id_low, nonce @ .., _, _, _, _, _, _] = clock::random_id();
+        let id = u16::from_be_bytes([id_high, id_low]);
+        let (socket, is_raw) = socket::open(config, id)?;
         Ok(Self {
-            socket: watched(socket)?,
-            version: flavour.version,
-            raw,
+            socket: register(socket)?,
+            version: config.version,
+            is_raw,
             id,
             nonce: u64::from_be_bytes(nonce),
-            next: AtomicU64::new(0),
-            flights: Mutex::default(),
-            inbox: Mutex::new(Receiving { inbox: Inbox::new(), clocks: Clocks::new() }),
-            dropped: AtomicU32::new(0),
+            next_serial: AtomicU64::new(0),
+            in_flight: Mutex::default(),
+            recv_state: Mutex::new(RecvState { buffer: RecvBuffer::new(), timestamps: TimestampConverter::new() }),
+            drop_count: AtomicU32::new(0),
             broken: AtomicBool::new(false),
         })
     }
 
     /// Returns the number of messages that the kernel has dropped since the socket was opened.
-    pub(super) fn dropped(&self) -> u32 {
-        self.dropped.load(Relaxed)
+    pub(super) fn drop_count(&self) -> u32 {
+        self.drop_count.load(Relaxed)
     }
 
     /// Returns `true` if the socket can no longer be read.
@@ -132,28 +132,28 @@ impl PingSocket {
     /// The response is delivered to `collector`, unless [`Self::cancel`] is called first.
     pub(super) fn send(
         &self,
-        to: IpAddr,
-        payload: u16,
-        heard: &Arc<Heard>,
+        destination: IpAddr,
+        payload_len: u16,
+        collector: &Arc<ResponseCollector>,
         index: usize,
     ) -> io::Result<u64> {
-        let address = SockAddr::from(SocketAddr::new(to, 0));
-        let token = Token { nonce: self.nonce, serial: self.next.fetch_add(1, Relaxed) };
-        let mut buffer = [0; REQUEST_BYTES];
-        let packet = packet::request(self.version, self.id, token, payload, &mut buffer);
+        let address = SockAddr::from(SocketAddr::new(destination, 0));
+        let token = Token { nonce: self.nonce, serial: self.next_serial.fetch_add(1, Relaxed) };
+        let mut buffer = [0; MAX_REQUEST_BYTES];
+        let packet = packet::encode_request(self.version, self.id, token, payload_len, &mut buffer);
 
-        let mut attempts = PING_SEND_ATTEMPTS;
+        let mut attempts_left = MAX_PING_SEND_ATTEMPTS;
         loop {
-            attempts -= 1;
-            let flight = Flight { to, sent: clock::monotonic(), heard: Arc::clone(heard), index };
-            lock(&self.flights).insert(token.serial, flight);
+            attempts_left -= 1;
+            let request = InFlightRequest { destination, sent_at: clock::monotonic(), collector: Arc::clone(collector), index };
+            lock(&self.in_flight).insert(token.serial, request);
             match self.socket.get_ref().send_to(packet, &address) {
                 Ok(_) => return Ok(token.serial),
                 // Retry, because every ICMP error makes one call on a ping socket fail, even if the
                 // error belongs to another request.
-                Err(_) if !self.raw && attempts > 0 => {}
+                Err(_) if !self.is_raw && attempts_left > 0 => {}
                 Err(error) => {
-                    self.forget(&[token.serial]);
+                    self.cancel(&[token.serial]);
                     return Err(error);
                 }
             }
@@ -161,10 +161,10 @@ impl PingSocket {
     }
 
     /// Stops tracking the given requests.
-    pub(super) fn forget(&self, serials: &[u64]) {
-        let mut flights = lock(&self.flights);
+    pub(super) fn cancel(&self, serials: &[u64]) {
+        let mut in_flight = lock(&self.in_flight);
         for serial in serials {
-            flights.remove(serial);
+            in_flight.remove(serial);
         }
     }
 
@@ -172,25 +172,25 @@ impl PingSocket {
     ///
     /// Checks also call this just before timing out, because a message that the kernel has already
     /// received arrived in time.
-    pub(super) fn drain(&self, errors: bool) -> bool {
-        let mut inbox = lock(&self.inbox);
-        let clocks = inbox.clocks.read();
-        let inbox = &mut inbox.inbox;
+    pub(super) fn drain(&self, read_errors: bool) -> bool {
+        let mut state = lock(&self.recv_state);
+        let timestamps = state.timestamps.refresh();
+        let buffer = &mut state.buffer;
 
-        for from_errors in [errors && !self.raw, false] {
-            let mut left = PING_DRAIN;
+        for from_error_queue in [read_errors && !self.is_raw, false] {
+            let mut budget = PING_READ_BATCH_SIZE;
             loop {
-                match inbox.receive(self.socket.get_ref(), from_errors) {
-                    Ok(datagram) => self.take(&datagram, &clocks),
+                match buffer.receive(self.socket.get_ref(), from_error_queue) {
+                    Ok(datagram) => self.handle_datagram(&datagram, &timestamps),
                     Err(Errno::EAGAIN) => break,
-                    Err(errno) if is_passing(errno) => {}
+                    Err(errno) if is_transient(errno) => {}
                     Err(_) => {
                         self.broken.store(true, Relaxed);
                         return true;
                     }
                 }
-                left -= 1;
-                if left == 0 {
+                budget -= 1;
+                if budget == 0 {
                     return false;
                 }
             }
@@ -198,71 +198,71 @@ impl PingSocket {
         true
     }
 
-    fn take(&self, datagram: &Datagram<'_>, clocks: &Clocks) {
-        if let Some(dropped) = datagram.dropped {
-            self.dropped.store(dropped, Relaxed);
+    fn handle_datagram(&self, datagram: &Datagram<'_>, timestamps: &TimestampConverter) {
+        if let Some(dropped) = datagram.drop_count {
+            self.drop_count.store(dropped, Relaxed);
         }
 
-        if let Some((kind, code, by)) = datagram.error {
-            let fault = Fault::new(self.version, kind, code);
-            let quoted = packet::quoted(self.version, datagram.bytes, datagram.address);
-            if let (Some(fault), Some(quoted)) = (fault, quoted) {
-                self.fault(fault, &quoted, by);
+        if let Some((kind, code, sender)) = datagram.error {
+            let error = IcmpError::new(self.version, kind, code);
+            let quoted = packet::parse_quoted_request(self.version, datagram.bytes, datagram.address);
+            if let (Some(error), Some(quoted)) = (error, quoted) {
+                self.handle_error(error, &quoted, sender);
             }
             return;
         }
 
-        let bytes = match (self.raw, self.version) {
-            (true, Version::V4) => packet::without_header(datagram.bytes),
+        let bytes = match (self.is_raw, self.version) {
+            (true, Version::V4) => packet::strip_ipv4_header(datagram.bytes),
             _ => Some(datagram.bytes),
         };
-        match bytes.and_then(|bytes| packet::read(self.version, bytes)) {
+        match bytes.and_then(|bytes| packet::parse(self.version, bytes)) {
             Some(Message::Reply(token)) => {
-                self.reply(token, datagram.address, clocks.place(datagram.stamp));
+                self.handle_reply(token, datagram.address, timestamps.convert(datagram.timestamp));
             }
-            Some(Message::Fault(fault, quoted)) if quoted.id == self.id => {
-                self.fault(fault, &quoted, datagram.address);
+            Some(Message::Error(error, quoted)) if quoted.id == self.id => {
+                self.handle_error(error, &quoted, datagram.address);
             }
-            Some(Message::Fault(..)) | None => {}
+            Some(Message::Error(..)) | None => {}
         }
     }
 
     /// Matches an echo reply to its request, ignoring duplicates. The reply must come from the
     /// request's destination (RFC 1122, section 3.2.2.6).
-    fn reply(&self, token: Token, from: Option<IpAddr>, at: Option<Instant>) {
-        let landed = {
-            let mut flights = lock(&self.flights);
-            let flight = flights.get(&token.serial);
-            if token.nonce != self.nonce || flight.map(|flight| flight.to) != from {
+    fn handle_reply(&self, token: Token, from: Option<IpAddr>, received_at: Option<Instant>) {
+        let matched = {
+            let mut in_flight = lock(&self.in_flight);
+            let request = in_flight.get(&token.serial);
+            if token.nonce != self.nonce || request.map(|request| request.destination) != from {
                 return;
             }
-            flights.remove(&token.serial)
+            in_flight.remove(&token.serial)
         };
 
-        if let Some(flight) = landed {
+        if let Some(request) = matched {
             // Ignore a timestamp from before the request was sent, since it must be wrong.
-            let at = at.filter(|at| *at > flight.sent);
-            if at.is_some_and(|at| flight.heard.is_over(at)) {
+            let at = received_at.filter(|at| *at > request.sent_at);
+            if at.is_some_and(|at| request.collector.is_expired(at)) {
                 return;
             }
-            let at = at.unwrap_or_else(clock::monotonic);
-            let took = at.saturating_duration_since(flight.sent).max(LEAST_ROUND_TRIP);
-            flight.heard.hear(flight.index, Answer::Reply(took));
+            let received_at = at.unwrap_or_else(clock::monotonic);
+            let rtt = received_at.saturating_duration_since(request.sent_at).max(MIN_ROUND_TRIP);
+            request.collector.record(request.index, PingResponse::Reply(rtt));
         }
     }
 
-    fn fault(&self, fault: Fault, quoted: &Quoted, by: Option<IpAddr>) {
-        let landed = {
-            let mut flights = lock(&self.flights);
+    fn handle_error(&self, fault: IcmpError, quoted: &QuotedRequest, sender: Option<IpAddr>) {
+        let matched = {
+            let mut in_flight = lock(&self.in_flight);
             let serial = match quoted.token {
                 Some(token) if token.nonce == self.nonce => Some(token.serial),
                 Some(_) => None,
-                None => latest(&flights, quoted),
+                None => find_by_sequence(&in_flight, quoted),
             };
-            serial.and_then(|serial| flights.remove(&serial))
+            serial.and_then(|serial| in_flight.remove(&serial))
         };
-        if let Some(flight) = landed {
-            flight.heard.hear(flight.index, Answer::Fault(fault, by));
+        if let Some(request) = matched {
+            request.collector.record(request.index, PingResponse::Error(fault, sender));
         }
     }
 }
@@ -270,7 +270,7 @@ impl PingSocket {
 /// Returns `true` if reading can continue after `errno`.
 ///
 /// Each ICMP error makes one call fail, in addition to being placed in the error queue.
-fn is_passing(errno: Errno) -> bool {
+fn is_transient(errno: Errno) -> bool {
     matches!(
         errno,
         Errno::EINTR
@@ -292,22 +292,22 @@ fn is_passing(errno: Errno) -> bool {
 /// Registers the socket with the runtime for read and error events. Write events are excluded
 /// because they would wake the task after every request.
 #[expect(deprecated, reason = "a Socket keeps its one descriptor, as the unsafe successor asks")]
-fn watched(socket: Socket) -> io::Result<AsyncFd<Socket>> {
+fn register(socket: Socket) -> io::Result<AsyncFd<Socket>> {
     AsyncFd::with_interest(socket, Interest::READABLE | Interest::ERROR)
 }
 
 /// Returns the serial number of the latest request that matches an ICMP error without a token.
-fn latest(flights: &BTreeMap<u64, Flight>, quoted: &Quoted) -> Option<u64> {
-    let (oldest, youngest) = (*flights.first_key_value()?.0, *flights.last_key_value()?.0);
-    let turn = u64::from(u16::MAX) + 1;
-    let first = youngest - (youngest.wrapping_sub(quoted.sequence.into()) % turn).min(youngest);
-    std::iter::successors(Some(first), |serial| serial.checked_sub(turn))
-        .take_while(|serial| *serial >= oldest)
-        .find(|serial| flights.get(serial).is_some_and(|f| Some(f.to) == quoted.destination))
+fn find_by_sequence(in_flight: &BTreeMap<u64, InFlightRequest>, quoted: &QuotedRequest) -> Option<u64> {
+    let (min_serial, max_serial) = (*in_flight.first_key_value()?.0, *in_flight.last_key_value()?.0);
+    let sequence_period = u64::from(u16::MAX) + 1;
+    let candidate = max_serial - (max_serial.wrapping_sub(quoted.sequence.into()) % sequence_period).min(max_serial);
+    std::iter::successors(Some(candidate), |serial| serial.checked_sub(sequence_period))
+        .take_while(|serial| *serial >= min_serial)
+        .find(|serial| in_flight.get(serial).is_some_and(|request| Some(request.destination) == quoted.destination))
 }
 
 /// Reads from a socket until it fails, after which the next check opens a new socket.
-async fn read(socket: Arc<PingSocket>) {
+async fn read_loop(socket: Arc<PingSocket>) {
     // `ready` fails only when the runtime is shutting down.
     while let Ok(mut ready) = socket.socket.ready(Interest::READABLE | Interest::ERROR).await {
         if socket.drain(ready.ready().is_error()) {
@@ -331,50 +331,50 @@ mod tests {
     use super::*;
 
     #[test]
-    fn an_error_without_a_token_is_matched_by_sequence_and_destination() {
-        let (a, b): (IpAddr, IpAddr) = ([192, 0, 2, 1].into(), [192, 0, 2, 2].into());
-        let heard = Arc::new(Heard::new(1, clock::monotonic()));
-        let flight =
-            |to| Flight { to, sent: clock::monotonic(), heard: Arc::clone(&heard), index: 0 };
-        let turn = 0x1_0000;
-        let flights: BTreeMap<u64, Flight> =
-            [(7, flight(a)), (turn + 7, flight(b)), (turn + 9, flight(a))].into();
+    fn tokenless_error_matches_by_sequence_and_destination() {
+        let (host_a, host_b): (IpAddr, IpAddr) = ([192, 0, 2, 1].into(), [192, 0, 2, 2].into());
+        let collector = Arc::new(ResponseCollector::new(1, clock::monotonic()));
+        let request_to =
+            |destination| InFlightRequest { destination, sent_at: clock::monotonic(), collector: Arc::clone(&collector), index: 0 };
+        let sequence_period = 0x1_0000;
+        let in_flight: BTreeMap<u64, InFlightRequest> =
+            [(7, request_to(host_a)), (sequence_period + 7, request_to(host_b)), (sequence_period + 9, request_to(host_a))].into();
         let find = |sequence, to| {
-            latest(&flights, &Quoted { id: 0, sequence, token: None, destination: Some(to) })
+            find_by_sequence(&in_flight, &QuotedRequest { id: 0, sequence, token: None, destination: Some(to) })
         };
 
-        assert_eq!(find(7, b), Some(turn + 7));
-        assert_eq!(find(7, a), Some(7));
-        assert_eq!(find(9, a), Some(turn + 9));
-        assert_eq!(find(9, b), None);
-        assert_eq!(find(8, a), None);
-        assert_eq!(find(60_000, a), None);
+        assert_eq!(find(7, host_b), Some(sequence_period + 7));
+        assert_eq!(find(7, host_a), Some(7));
+        assert_eq!(find(9, host_a), Some(sequence_period + 9));
+        assert_eq!(find(9, host_b), None);
+        assert_eq!(find(8, host_a), None);
+        assert_eq!(find(60_000, host_a), None);
     }
 
     #[tokio::test]
-    async fn what_the_kernel_took_in_after_the_end_is_no_answer() {
-        let flavour = Flavour { version: Version::V4, ttl: None, dont_fragment: false };
+    async fn reply_received_after_deadline_is_ignored() {
+        let config = SocketConfig { version: Version::V4, ttl: None, dont_fragment: false };
         // Skip the test if this host does not allow pings.
-        let Ok(socket) = PingSocket::open(flavour) else { return };
-        let to: IpAddr = [192, 0, 2, 1].into();
-        let sent = clock::monotonic();
-        let end = sent + Duration::from_secs(1);
-        for (serial, at, open) in [(1, end, 0), (2, end + Duration::from_millis(1), 1)] {
-            let heard = Arc::new(Heard::new(1, end));
-            let flight = Flight { to, sent, heard: Arc::clone(&heard), index: 0 };
-            lock(&socket.flights).insert(serial, flight);
-            socket.reply(Token { nonce: socket.nonce, serial }, Some(to), Some(at));
-            assert_eq!(heard.open(), open);
+        let Ok(socket) = PingSocket::open(config) else { return };
+        let destination: IpAddr = [192, 0, 2, 1].into();
+        let sent_at = clock::monotonic();
+        let deadline = sent_at + Duration::from_secs(1);
+        for (serial, received_at, expected_pending) in [(1, deadline, 0), (2, deadline + Duration::from_millis(1), 1)] {
+            let collector = Arc::new(ResponseCollector::new(1, deadline));
+            let request = InFlightRequest { destination, sent_at, collector: Arc::clone(&collector), index: 0 };
+            lock(&socket.in_flight).insert(serial, request);
+            socket.handle_reply(Token { nonce: socket.nonce, serial }, Some(destination), Some(received_at));
+            assert_eq!(collector.pending_count(), expected_pending);
         }
     }
 
     #[test]
-    fn only_news_of_the_network_lets_reading_go_on() {
+    fn network_errors_are_transient_but_socket_errors_are_fatal() {
         for errno in [Errno::EINTR, Errno::ECONNREFUSED, Errno::EMSGSIZE, Errno::EREMOTEIO] {
-            assert!(is_passing(errno), "{errno}");
+            assert!(is_transient(errno), "{errno}");
         }
         for errno in [Errno::EBADF, Errno::ENOMEM, Errno::EINVAL, Errno::ENOTCONN] {
-            assert!(!is_passing(errno), "{errno}");
+            assert!(!is_transient(errno), "{errno}");
         }
     }
 }

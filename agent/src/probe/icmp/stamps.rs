@@ -4,46 +4,46 @@
 //! of messages, so each timestamp is converted soon after its message arrives. If the wall clock
 //! has been stepped since the previous batch, the current batch's timestamps are ignored.
 //!
-//! Per-check sockets also use [`Reading`], but compare against the time the socket was opened.
+//! Per-check sockets also use [`ClockPair`], but compare against the time the socket was opened.
 
 use crate::clock;
-use crate::probe::arrival::Reading;
+use crate::probe::arrival::ClockPair;
 use std::time::{Duration, Instant};
 
 /// Converts kernel timestamps using the clock readings taken for the latest batch.
 #[derive(Debug, Clone, Copy)]
-pub(super) struct Clocks {
-    reading: Reading,
-    believed: bool,
+pub(super) struct TimestampConverter {
+    reading: ClockPair,
+    is_reliable: bool,
 }
 
-impl Clocks {
+impl TimestampConverter {
     pub(super) fn new() -> Self {
-        Self::of(clock::both())
+        Self::from_clocks(clock::monotonic_and_wall())
     }
 
-    fn of(both: (Instant, Duration)) -> Self {
-        Self { reading: Reading::new(both), believed: true }
+    fn from_clocks(clocks: (Instant, Duration)) -> Self {
+        Self { reading: ClockPair::new(clocks), is_reliable: true }
     }
 
     /// Samples the monotonic and wall clocks for the next batch.
-    pub(super) fn read(&mut self) -> Self {
-        *self = self.then(clock::both());
+    pub(super) fn refresh(&mut self) -> Self {
+        *self = self.advance_to(clock::monotonic_and_wall());
         *self
     }
 
-    fn then(&self, both: (Instant, Duration)) -> Self {
-        let reading = Reading::new(both);
-        Self { reading, believed: !reading.was_set_since(&self.reading) }
+    fn advance_to(&self, clocks: (Instant, Duration)) -> Self {
+        let reading = ClockPair::new(clocks);
+        Self { reading, is_reliable: !reading.was_stepped_since(&self.reading) }
     }
 
     /// Converts a kernel timestamp from this batch to an `Instant`, or returns `None` if it is
     /// unreliable. The timestamp may be later than the clock sample.
-    pub(super) fn place(&self, stamp: Option<Duration>) -> Option<Instant> {
-        if !self.believed {
+    pub(super) fn convert(&self, timestamp: Option<Duration>) -> Option<Instant> {
+        if !self.is_reliable {
             return None;
         }
-        self.reading.carry_over(stamp?)
+        self.reading.instant_from_wall(timestamp?)
     }
 }
 
@@ -55,23 +55,23 @@ mod tests {
     const MS: Duration = Duration::from_millis(1);
 
     #[test]
-    fn a_stamp_is_placed_on_the_monotonic_clock() {
+    fn timestamp_converts_to_monotonic_time() {
         let start = clock::monotonic();
-        let now = Clocks::of((start, EPOCH)).then((start + MS * 30, EPOCH + MS * 30));
-        assert_eq!(now.place(Some(EPOCH + MS * 10)), Some(start + MS * 10));
-        assert_eq!(now.place(Some(EPOCH + MS * 31)), Some(start + MS * 31));
-        assert_eq!(now.place(None), None);
+        let converter = TimestampConverter::from_clocks((start, EPOCH)).advance_to((start + MS * 30, EPOCH + MS * 30));
+        assert_eq!(converter.convert(Some(EPOCH + MS * 10)), Some(start + MS * 10));
+        assert_eq!(converter.convert(Some(EPOCH + MS * 31)), Some(start + MS * 31));
+        assert_eq!(converter.convert(None), None);
     }
 
     #[test]
-    fn a_wall_clock_that_was_set_is_not_believed_for_one_batch() {
+    fn clock_step_invalidates_timestamps_for_one_batch() {
         let start = clock::monotonic();
         let later = start + MS * 30;
         for wall in [EPOCH + MS * 28, EPOCH + MS * 32, EPOCH - MS, EPOCH * 2] {
-            let set = Clocks::of((start, EPOCH)).then((later, wall));
-            assert_eq!(set.place(Some(wall)), None, "{wall:?}");
-            let after = set.then((later + MS, wall + MS));
-            assert_eq!(after.place(Some(wall)), Some(later), "{wall:?}");
+            let stepped = TimestampConverter::from_clocks((start, EPOCH)).advance_to((later, wall));
+            assert_eq!(stepped.convert(Some(wall)), None, "{wall:?}");
+            let next_batch = stepped.advance_to((later + MS, wall + MS));
+            assert_eq!(next_batch.convert(Some(wall)), Some(later), "{wall:?}");
         }
     }
 }

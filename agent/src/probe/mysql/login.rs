@@ -1,32 +1,32 @@
 //! The client side of MySQL authentication.
 
-use super::proof::{self, CACHING, ED25519, NATIVE, SHA256};
-use super::{CLIENT_SSL, Greeting, OK, packet, until_zero};
+use super::proof::{self, CACHING_SHA2_PLUGIN, ED25519_PLUGIN, NATIVE_PLUGIN, SHA256_PLUGIN};
+use super::{CLIENT_SSL, Greeting, OK, encode_packet, split_at_nul};
 use hyperverge_protocol::monitor::{LoginOptions, Security};
 
 /// Client capability flags: `LONG_PASSWORD`, `CONNECT_WITH_DB`, `PROTOCOL_41`, `SECURE_CONNECTION`
 /// and `PLUGIN_AUTH`.
 const CAPABILITIES: u32 = 0x0001 | 0x0008 | 0x0200 | 0x8000 | 0x0008_0000;
 /// Username for logins without credentials. The account doesn't exist, so the server rejects it.
-const NOBODY: &str = "hyperverge-agent";
-const SWITCH: u8 = 0xfe;
-const MORE: u8 = 1;
+const ANONYMOUS_USER: &str = "hyperverge-agent";
+const AUTH_SWITCH: u8 = 0xfe;
+const AUTH_MORE_DATA: u8 = 1;
 /// Status sent by `caching_sha2_password` after [`AUTH_MORE_DATA`] if the password is correct.
-const IS_RIGHT: u8 = 3;
+const FAST_AUTH_SUCCESS: u8 = 3;
 /// Status sent by `caching_sha2_password` if the server needs the full password.
-const NEEDS_PASSWORD: u8 = 4;
+const PERFORM_FULL_AUTH: u8 = 4;
 /// The byte that requests the server's public key, which differs between plugins.
-const CACHING_KEY: u8 = 2;
-const SHA256_KEY: u8 = 1;
+const CACHING_SHA2_REQUEST_KEY: u8 = 2;
+const SHA256_REQUEST_KEY: u8 = 1;
 /// Maximum number of server packets in one login.
-const ROUNDS: u8 = 8;
+const MAX_ROUNDS: u8 = 8;
 
 /// The state of a login in progress.
 pub struct Login<'a> {
     user: &'a str,
     password: &'a [u8],
     database: &'a str,
-    is_secured: bool,
+    uses_tls: bool,
     plugin: String,
     challenge: Vec<u8>,
     rounds: u8,
@@ -40,7 +40,7 @@ impl std::fmt::Debug for Login<'_> {
 
 /// The client's next action after receiving a server packet.
 #[derive(Debug, Clone, PartialEq, Eq)]
-pub enum Step {
+pub enum LoginStep {
     Send(Vec<u8>),
     /// Wait for another packet from the server.
     Wait,
@@ -54,95 +54,95 @@ pub enum Step {
 /// Encodes an `SSLRequest` packet. Its capabilities must match the login's, because MySQL 8 reads
 /// them from this packet.
 pub fn tls_request() -> Vec<u8> {
-    packet(1, &beginning(true))
+    encode_packet(1, &handshake_prefix(true))
 }
 
 /// Encodes the fixed part of a handshake response: capabilities, maximum packet size (16 MiB),
 /// character set (`utf8mb4`) and padding.
-fn beginning(is_secured: bool) -> Vec<u8> {
-    let capabilities = if is_secured { CAPABILITIES | CLIENT_SSL } else { CAPABILITIES };
+fn handshake_prefix(uses_tls: bool) -> Vec<u8> {
+    let capabilities = if uses_tls { CAPABILITIES | CLIENT_SSL } else { CAPABILITIES };
     [&capabilities.to_le_bytes()[..], &[0, 0, 0, 1, 45], &[0; 23]].concat()
 }
 
 impl<'a> Login<'a> {
     /// Creates a login with a monitor's credentials.
-    pub fn of(user: &'a str, options: &'a LoginOptions, greeting: Greeting) -> Self {
+    pub fn new(user: &'a str, options: &'a LoginOptions, greeting: Greeting) -> Self {
         // If the account uses a different plugin, the server will request a switch.
-        let plugin = if greeting.plugin == CACHING { CACHING } else { NATIVE };
+        let plugin = if greeting.plugin == CACHING_SHA2_PLUGIN { CACHING_SHA2_PLUGIN } else { NATIVE_PLUGIN };
         Self {
             user,
             password: options.password.as_deref().unwrap_or_default().as_bytes(),
             database: options.database.as_deref().unwrap_or_default(),
             plugin: plugin.to_owned(),
             challenge: greeting.challenge,
-            ..Self::of_nobody(options.security != Security::None)
+            ..Self::anonymous(options.security != Security::None)
         }
     }
 
     /// Creates a login without credentials, used only to close the connection cleanly.
-    pub fn of_nobody(is_secured: bool) -> Self {
-        let (plugin, challenge) = (NATIVE.to_owned(), Vec::new());
-        Self { user: NOBODY, password: b"", database: "", is_secured, plugin, challenge, rounds: 0 }
+    pub fn anonymous(uses_tls: bool) -> Self {
+        let (plugin, challenge) = (NATIVE_PLUGIN.to_owned(), Vec::new());
+        Self { user: ANONYMOUS_USER, password: b"", database: "", uses_tls, plugin, challenge, rounds: 0 }
     }
 
     /// Encodes the handshake response that starts the login.
-    pub fn begin(&self) -> Vec<u8> {
-        let proof = self.proof().unwrap_or_default();
-        let length = [u8::try_from(proof.len()).unwrap_or(0)];
+    pub fn handshake_response(&self) -> Vec<u8> {
+        let auth_response = self.auth_response().unwrap_or_default();
+        let length = [u8::try_from(auth_response.len()).unwrap_or(0)];
         let (user, database) = (self.user.as_bytes(), self.database.as_bytes());
-        let parts = [user, &[0], &length, &proof, database, &[0], self.plugin.as_bytes(), &[0]];
-        packet(
-            1 + u8::from(self.is_secured),
-            &[beginning(self.is_secured), parts.concat()].concat(),
+        let parts = [user, &[0], &length, &auth_response, database, &[0], self.plugin.as_bytes(), &[0]];
+        encode_packet(
+            1 + u8::from(self.uses_tls),
+            &[handshake_prefix(self.uses_tls), parts.concat()].concat(),
         )
     }
 
     /// Handles the payload of a server packet and returns the next action.
-    pub fn take(&mut self, content: &[u8]) -> Step {
+    pub fn handle_packet(&mut self, payload: &[u8]) -> LoginStep {
         self.rounds = self.rounds.saturating_add(1);
-        let reply = match (self.plugin.as_str(), content) {
-            _ if self.rounds > ROUNDS => None,
-            (_, [OK, ..]) => return Step::LoggedIn,
-            (_, [SWITCH]) => return Step::Unsupported("mysql_old_password".to_owned()),
-            (_, [SWITCH, rest @ ..]) => {
-                let (plugin, challenge) = until_zero(rest);
+        let reply = match (self.plugin.as_str(), payload) {
+            _ if self.rounds > MAX_ROUNDS => None,
+            (_, [OK, ..]) => return LoginStep::LoggedIn,
+            (_, [AUTH_SWITCH]) => return LoginStep::Unsupported("mysql_old_password".to_owned()),
+            (_, [AUTH_SWITCH, rest @ ..]) => {
+                let (plugin, challenge) = split_at_nul(rest);
                 self.plugin = plugin;
                 self.challenge = challenge.to_vec();
-                return self.proof().map_or(Step::Unsupported(self.plugin.clone()), Step::Send);
+                return self.auth_response().map_or(LoginStep::Unsupported(self.plugin.clone()), LoginStep::Send);
             }
-            (CACHING, [MORE, IS_RIGHT]) => return Step::Wait,
-            (CACHING, [MORE, NEEDS_PASSWORD]) => Some(self.password_or(CACHING_KEY)),
-            (CACHING | SHA256, [MORE, key @ ..]) => {
-                proof::encrypted(self.password, self.short_challenge(), key)
+            (CACHING_SHA2_PLUGIN, [AUTH_MORE_DATA, FAST_AUTH_SUCCESS]) => return LoginStep::Wait,
+            (CACHING_SHA2_PLUGIN, [AUTH_MORE_DATA, PERFORM_FULL_AUTH]) => Some(self.password_or_key_request(CACHING_SHA2_REQUEST_KEY)),
+            (CACHING_SHA2_PLUGIN | SHA256_PLUGIN, [AUTH_MORE_DATA, key @ ..]) => {
+                proof::encrypt_password(self.password, self.trimmed_challenge(), key)
             }
             _ => None,
         };
-        reply.map_or(Step::Failed, Step::Send)
+        reply.map_or(LoginStep::Failed, LoginStep::Send)
     }
 
     /// Returns the current plugin's initial response, or `None` if the plugin is unsupported.
-    fn proof(&self) -> Option<Vec<u8>> {
+    fn auth_response(&self) -> Option<Vec<u8>> {
         match self.plugin.as_str() {
-            ED25519 => Some(proof::signed(self.password, &self.challenge)),
-            NATIVE | CACHING if self.password.is_empty() => Some(Vec::new()),
-            NATIVE => Some(proof::native(self.password, self.short_challenge())),
-            CACHING => Some(proof::caching(self.password, self.short_challenge())),
-            SHA256 => Some(self.password_or(SHA256_KEY)),
+            ED25519_PLUGIN => Some(proof::sign_ed25519(self.password, &self.challenge)),
+            NATIVE_PLUGIN | CACHING_SHA2_PLUGIN if self.password.is_empty() => Some(Vec::new()),
+            NATIVE_PLUGIN => Some(proof::scramble_native(self.password, self.trimmed_challenge())),
+            CACHING_SHA2_PLUGIN => Some(proof::scramble_sha256(self.password, self.trimmed_challenge())),
+            SHA256_PLUGIN => Some(self.password_or_key_request(SHA256_REQUEST_KEY)),
             _ => None,
         }
     }
 
     /// Returns the password if TLS protects it. Otherwise requests the server's public key so that
     /// the password can be encrypted.
-    fn password_or(&self, ask_for_key: u8) -> Vec<u8> {
-        match self.is_secured || self.password.is_empty() {
+    fn password_or_key_request(&self, key_request: u8) -> Vec<u8> {
+        match self.uses_tls || self.password.is_empty() {
             true => [self.password, &[0]].concat(),
-            false => vec![ask_for_key],
+            false => vec![key_request],
         }
     }
 
     /// Returns the 20-byte challenge without its trailing NUL.
-    fn short_challenge(&self) -> &[u8] {
+    fn trimmed_challenge(&self) -> &[u8] {
         self.challenge.get(..20).unwrap_or(&self.challenge)
     }
 }
@@ -152,20 +152,20 @@ mod tests {
     use super::*;
 
     #[test]
-    fn login_repeats_the_capabilities_of_the_tls_request() {
-        assert_eq!(Login::of_nobody(true).begin()[4..36], tls_request()[4..]);
+    fn login_and_tls_request_have_same_capabilities() {
+        assert_eq!(Login::anonymous(true).handshake_response()[4..36], tls_request()[4..]);
     }
 
     #[test]
-    fn password_never_goes_in_the_clear() {
+    fn password_is_never_sent_in_plaintext() {
         let options = LoginOptions { password: Some("s3cret".to_owned()), ..Default::default() };
-        let login = || Login::of("monitor", &options, Greeting::default());
-        let clear = Step::Unsupported("mysql_clear_password".to_owned());
-        assert_eq!(login().take(b"\xfemysql_clear_password\0"), clear);
-        assert_eq!(login().take(b"\xfesha256_password\0challenge"), Step::Send(vec![SHA256_KEY]));
-        let mut caching = login();
-        caching.take(b"\xfecaching_sha2_password\0challenge");
-        assert_eq!(caching.take(&[MORE, NEEDS_PASSWORD]), Step::Send(vec![CACHING_KEY]));
-        assert_eq!(caching.take(b"\x01no key"), Step::Failed);
+        let login = || Login::new("monitor", &options, Greeting::default());
+        let unsupported = LoginStep::Unsupported("mysql_clear_password".to_owned());
+        assert_eq!(login().handle_packet(b"\xfemysql_clear_password\0"), unsupported);
+        assert_eq!(login().handle_packet(b"\xfesha256_password\0challenge"), LoginStep::Send(vec![SHA256_REQUEST_KEY]));
+        let mut sha2_login = login();
+        sha2_login.handle_packet(b"\xfecaching_sha2_password\0challenge");
+        assert_eq!(sha2_login.handle_packet(&[AUTH_MORE_DATA, PERFORM_FULL_AUTH]), LoginStep::Send(vec![CACHING_SHA2_REQUEST_KEY]));
+        assert_eq!(sha2_login.handle_packet(b"\x01no key"), LoginStep::Failed);
     }
 }

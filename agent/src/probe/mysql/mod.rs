@@ -7,10 +7,10 @@
 mod login;
 mod proof;
 
-pub use login::{Login, Step, tls_request};
+pub use login::{Login, LoginStep, tls_request};
 
 /// Size of a packet header: a three-byte length and a one-byte sequence ID.
-pub const HEAD_BYTES: usize = 4;
+pub const HEADER_BYTES: usize = 4;
 pub const OK: u8 = 0;
 pub const ERROR: u8 = 0xff;
 /// An encoded `COM_QUIT` packet.
@@ -21,43 +21,43 @@ const CLIENT_SSL: u32 = 0x0800;
 /// A packet received from the server.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub struct Packet<'a> {
-    pub number: u8,
-    pub content: &'a [u8],
+    pub sequence_id: u8,
+    pub payload: &'a [u8],
 }
 
 impl<'a> Packet<'a> {
     /// Parses the first packet in `buffer`, returning `None` if it is incomplete.
-    pub fn read(heard: &'a [u8]) -> Option<Self> {
-        let content = heard.get(HEAD_BYTES..HEAD_BYTES + Self::length(heard)?)?;
-        Some(Self { number: heard[3], content })
+    pub fn parse(buffer: &'a [u8]) -> Option<Self> {
+        let payload = buffer.get(HEADER_BYTES..HEADER_BYTES + Self::payload_len(buffer)?)?;
+        Some(Self { sequence_id: buffer[3], payload })
     }
 
     /// Returns the payload length declared by the first packet header in `buffer`.
-    pub fn length(heard: &[u8]) -> Option<usize> {
-        let [low, middle, high, _] = *heard.first_chunk()?;
+    pub fn payload_len(buffer: &[u8]) -> Option<usize> {
+        let [low, middle, high, _] = *buffer.first_chunk()?;
         usize::try_from(u32::from_le_bytes([low, middle, high, 0])).ok()
     }
 }
 
 /// Encodes a packet by prefixing `payload` with a header.
-pub fn packet(number: u8, content: &[u8]) -> Vec<u8> {
-    let length = u32::try_from(content.len()).unwrap_or_default().to_le_bytes();
-    [&length[..3], &[number], content].concat()
+pub fn encode_packet(sequence_id: u8, payload: &[u8]) -> Vec<u8> {
+    let length = u32::try_from(payload.len()).unwrap_or_default().to_le_bytes();
+    [&length[..3], &[sequence_id], payload].concat()
 }
 
 /// The initial handshake packet sent by the server.
 #[derive(Debug, Clone, Default, PartialEq, Eq)]
 pub struct Greeting {
     pub version: String,
-    pub has_tls: bool,
+    pub supports_tls: bool,
     challenge: Vec<u8>,
     plugin: String,
 }
 
 impl Greeting {
     /// Parses a protocol version 10 handshake.
-    pub fn read(content: &[u8]) -> Option<Self> {
-        let (version, rest) = until_zero(content.strip_prefix(&[PROTOCOL_10])?);
+    pub fn parse(payload: &[u8]) -> Option<Self> {
+        let (version, rest) = split_at_nul(payload.strip_prefix(&[PROTOCOL_10])?);
         // The remaining fields are: thread ID, challenge (part 1), NUL, capabilities (low),
         // character set, status, capabilities (high), challenge length, padding, challenge (part 2)
         // and plugin name.
@@ -66,15 +66,15 @@ impl Greeting {
         Some(Self {
             // MariaDB adds this prefix for clients that do not know its version numbers.
             version: version.strip_prefix("5.5.5-").unwrap_or(&version).to_owned(),
-            has_tls: u32::from(capabilities) & CLIENT_SSL != 0,
+            supports_tls: u32::from(capabilities) & CLIENT_SSL != 0,
             challenge,
-            plugin: until_zero(rest.get(44..).unwrap_or_default()).0,
+            plugin: split_at_nul(rest.get(44..).unwrap_or_default()).0,
         })
     }
 }
 
 /// Splits `bytes` into a NUL-terminated string and the remaining bytes.
-fn until_zero(bytes: &[u8]) -> (String, &[u8]) {
+fn split_at_nul(bytes: &[u8]) -> (String, &[u8]) {
     let mut parts = bytes.splitn(2, |byte| *byte == 0);
     let text = String::from_utf8_lossy(parts.next().unwrap_or_default()).into_owned();
     (text, parts.next().unwrap_or_default())
@@ -85,11 +85,11 @@ mod tests {
     use super::*;
 
     #[test]
-    fn greeting_says_whether_the_server_has_tls() {
-        let greeting = |high| [b"\x0a8.0.36\0\x01\0\0\0challeng\0\xff", &[high][..]].concat();
-        let has_tls = |content: &[u8]| Greeting::read(content).map(|greeting| greeting.has_tls);
+    fn greeting_reports_tls_support() {
+        let greeting = |capabilities_high| [b"\x0a8.0.36\0\x01\0\0\0challeng\0\xff", &[capabilities_high][..]].concat();
+        let has_tls = |content: &[u8]| Greeting::parse(content).map(|greeting| greeting.supports_tls);
         assert_eq!([has_tls(&greeting(0xf7)), has_tls(&greeting(0xff))], [Some(false), Some(true)]);
-        let whole = greeting(0xff);
-        assert!((0..whole.len()).all(|length| has_tls(&whole[..length]).is_none()));
+        let complete = greeting(0xff);
+        assert!((0..complete.len()).all(|length| has_tls(&complete[..length]).is_none()));
     }
 }

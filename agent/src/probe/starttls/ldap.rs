@@ -1,6 +1,6 @@
 //! LDAP's BER-encoded StartTLS extended operation (RFC 4511, section 4.14).
 
-use super::{at_least, exactly, refused};
+use super::{read_at_least, ensure_no_trailing_data, negotiation_failure};
 use crate::probe::conversation::Conversation;
 use crate::probe::deadline::Deadline;
 use crate::probe::failure::Failure;
@@ -14,59 +14,59 @@ const MESSAGE_ID: &[u8] = &[0x02, 0x01, 0x01];
 const EXTENDED_RESPONSE: u8 = 0x78;
 const RESULT_CODE: &[u8] = &[0x0a, 0x01];
 /// Maximum accepted size of a BER tag and length.
-const HEAD_BYTES: usize = 6;
+const MAX_HEADER_BYTES: usize = 6;
 
 pub(super) async fn negotiate(
-    talk: &mut Conversation<'_>,
+    conn: &mut Conversation<'_>,
     deadline: &mut Deadline<'_>,
 ) -> Result<(), Failure> {
-    talk.say(REQUEST, deadline).await?;
-    let stranger = |talk: &Conversation<'_>| refused(talk, "did not answer as an LDAP server does");
-    let (head, length) = loop {
-        match length(talk.answer(), SEQUENCE) {
-            Length::Known { head, content } => break (head, content),
-            Length::Short => talk.hear(deadline).await?,
-            Length::Wrong => return Err(stranger(talk)),
+    conn.send(REQUEST, deadline).await?;
+    let invalid_response = |conn: &Conversation<'_>| negotiation_failure(conn, "did not answer as an LDAP server does");
+    let (header_len, content_len) = loop {
+        match parse_length(conn.response(), SEQUENCE) {
+            BerLength::Known { header_len, content_len } => break (header_len, content_len),
+            BerLength::Incomplete => conn.recv(deadline).await?,
+            BerLength::Invalid => return Err(invalid_response(conn)),
         }
     };
 
-    let whole = head + length;
-    at_least(whole, talk, deadline).await?;
-    match result_code(&talk.answer()[head..whole]) {
-        Some(0) => exactly(whole, talk),
-        Some(code) => Err(refused(talk, &format!("refused StartTLS (LDAP result {code})"))),
-        None => Err(stranger(talk)),
+    let total_len = header_len + content_len;
+    read_at_least(total_len, conn, deadline).await?;
+    match result_code(&conn.response()[header_len..total_len]) {
+        Some(0) => ensure_no_trailing_data(total_len, conn),
+        Some(code) => Err(negotiation_failure(conn, &format!("refused StartTLS (LDAP result {code})"))),
+        None => Err(invalid_response(conn)),
     }
 }
 
 #[derive(Debug, PartialEq, Eq)]
-enum Length {
+enum BerLength {
     /// The sizes of the element's header (tag and length) and content.
     Known {
-        head: usize,
-        content: usize,
+        header_len: usize,
+        content_len: usize,
     },
     /// More bytes are needed.
-    Short,
-    Wrong,
+    Incomplete,
+    Invalid,
 }
 
 /// Parses the length of the BER element at the start of `bytes`, which must have type `tag` (X.690,
 /// section 8.1.3).
-fn length(bytes: &[u8], tag: u8) -> Length {
+fn parse_length(bytes: &[u8], tag: u8) -> BerLength {
     match bytes {
-        [] => Length::Short,
-        [first, ..] if *first != tag => Length::Wrong,
-        [_] => Length::Short,
-        [_, short, ..] if *short < 0x80 => Length::Known { head: 2, content: usize::from(*short) },
-        [_, long, digits @ ..] => {
-            let count = usize::from(*long & 0x7f);
-            if count == 0 || count > HEAD_BYTES - 2 {
-                return Length::Wrong;
+        [] => BerLength::Incomplete,
+        [first, ..] if *first != tag => BerLength::Invalid,
+        [_] => BerLength::Incomplete,
+        [_, short_form, ..] if *short_form < 0x80 => BerLength::Known { header_len: 2, content_len: usize::from(*short_form) },
+        [_, long_form, rest @ ..] => {
+            let count = usize::from(*long_form & 0x7f);
+            if count == 0 || count > MAX_HEADER_BYTES - 2 {
+                return BerLength::Invalid;
             }
-            let Some(digits) = digits.get(..count) else { return Length::Short };
-            let content = digits.iter().fold(0, |sum, digit| sum << 8 | usize::from(*digit));
-            Length::Known { head: 2 + count, content }
+            let Some(octets) = rest.get(..count) else { return BerLength::Incomplete };
+            let content_len = octets.iter().fold(0, |sum, octet| sum << 8 | usize::from(*octet));
+            BerLength::Known { header_len: 2 + count, content_len }
         }
     }
 }
@@ -74,8 +74,8 @@ fn length(bytes: &[u8], tag: u8) -> Length {
 /// Extracts the result code from the content of a response.
 fn result_code(content: &[u8]) -> Option<u8> {
     let response = content.strip_prefix(MESSAGE_ID)?;
-    let Length::Known { head, .. } = length(response, EXTENDED_RESPONSE) else { return None };
-    response[head..].strip_prefix(RESULT_CODE)?.first().copied()
+    let BerLength::Known { header_len, .. } = parse_length(response, EXTENDED_RESPONSE) else { return None };
+    response[header_len..].strip_prefix(RESULT_CODE)?.first().copied()
 }
 
 #[cfg(test)]
@@ -83,25 +83,25 @@ mod tests {
     use super::*;
 
     #[test]
-    fn the_request_says_how_long_it_is() {
+    fn request_declares_correct_length() {
         assert_eq!(
-            length(REQUEST, SEQUENCE),
-            Length::Known { head: 2, content: REQUEST.len() - 2 }
+            parse_length(REQUEST, SEQUENCE),
+            BerLength::Known { header_len: 2, content_len: REQUEST.len() - 2 }
         );
     }
 
     #[test]
-    fn answers_of_both_length_forms_are_read() {
+    fn parses_short_and_long_form_lengths() {
         let short = b"\x02\x01\x01\x78\x07\x0a\x01\x00\x04\x00\x04\x00";
         let long = b"\x02\x01\x01\x78\x84\x00\x00\x00\x07\x0a\x01\x35\x04\x00\x04\x00";
         assert_eq!(result_code(short), Some(0));
         assert_eq!(result_code(long), Some(0x35));
-        assert_eq!(length(b"\x30\x82\x01\x02", SEQUENCE), Length::Known { head: 4, content: 258 });
+        assert_eq!(parse_length(b"\x30\x82\x01\x02", SEQUENCE), BerLength::Known { header_len: 4, content_len: 258 });
         for bytes in [&b""[..], b"\x30", b"\x30\x82\x01"] {
-            assert_eq!(length(bytes, SEQUENCE), Length::Short);
+            assert_eq!(parse_length(bytes, SEQUENCE), BerLength::Incomplete);
         }
         for bytes in [&b"\x31\x00"[..], b"\x30\x80", b"\x30\x85\x00\x00\x00\x00\x00", b"HTTP"] {
-            assert_eq!(length(bytes, SEQUENCE), Length::Wrong);
+            assert_eq!(parse_length(bytes, SEQUENCE), BerLength::Invalid);
         }
         for bytes in
             [&b""[..], b"\x02\x01\x02\x78\x03\x0a\x01\x00", b"\x02\x01\x01\x65\x03\x0a\x01\x00"]

@@ -16,74 +16,74 @@ mod postgres;
 use super::conversation::Conversation;
 use super::deadline::Deadline;
 use super::failure::Failure;
-use super::tcp::Secure;
+use super::tcp::TlsParams;
 use hyperverge_protocol::monitor::StartTls;
 use hyperverge_protocol::outcome::{Observation, Reason};
-pub use leave::{leave, leave_greeted_mysql, leave_mysql, say_goodbye};
+pub use leave::{close_session, close_mysql_after_greeting, close_mysql, send_quit};
 
 /// Upgrades the connection to TLS, negotiating STARTTLS first if `protocol` is set.
-pub(super) async fn secure(
+pub(super) async fn upgrade(
     protocol: Option<StartTls>,
-    tls: &Secure,
-    talk: &mut Conversation<'_>,
+    tls: &TlsParams,
+    conn: &mut Conversation<'_>,
     deadline: &mut Deadline<'_>,
-    seen: &mut Observation,
+    observation: &mut Observation,
 ) -> Result<(), Failure> {
-    let handshake = tls.client.begin(&tls.name);
+    let handshake = tls.client.new_handshake(&tls.name);
     if let Some(protocol) = protocol {
-        negotiate(protocol, talk, deadline).await?;
+        negotiate(protocol, conn, deadline).await?;
     }
     if protocol != Some(StartTls::Mysql) {
-        return talk.begin_tls(&handshake, deadline, seen).await;
+        return conn.start_tls(&handshake, deadline, observation).await;
     }
 
     // MySQL counts aborted handshakes against the client's host. So even if the certificate is
     // rejected, complete the handshake and attempt a login without credentials.
-    handshake.defer_refusal();
-    talk.begin_tls(&handshake, deadline, seen).await?;
-    let Some(refusal) = handshake.refusal(talk.shown()) else { return Ok(()) };
-    leave_greeted_mysql(talk, true, deadline).await;
-    Err(refusal)
+    handshake.defer_rejection();
+    conn.start_tls(&handshake, deadline, observation).await?;
+    let Some(rejection) = handshake.take_rejection(conn.display_name()) else { return Ok(()) };
+    close_mysql_after_greeting(conn, true, deadline).await;
+    Err(rejection)
 }
 
 /// Runs the plaintext negotiation that precedes the TLS handshake.
 async fn negotiate(
     protocol: StartTls,
-    talk: &mut Conversation<'_>,
+    conn: &mut Conversation<'_>,
     deadline: &mut Deadline<'_>,
 ) -> Result<(), Failure> {
     match protocol {
-        StartTls::Smtp => lines::negotiate(&lines::SMTP, talk, deadline).await,
-        StartTls::Imap => lines::negotiate(&lines::IMAP, talk, deadline).await,
-        StartTls::Pop3 => lines::negotiate(&lines::POP3, talk, deadline).await,
-        StartTls::Ftp => lines::negotiate(&lines::FTP, talk, deadline).await,
-        StartTls::Ldap => ldap::negotiate(talk, deadline).await,
-        StartTls::Postgres => postgres::negotiate(talk, deadline).await,
-        StartTls::Mysql => mysql::negotiate(talk, deadline).await,
+        StartTls::Smtp => lines::negotiate(&lines::SMTP, conn, deadline).await,
+        StartTls::Imap => lines::negotiate(&lines::IMAP, conn, deadline).await,
+        StartTls::Pop3 => lines::negotiate(&lines::POP3, conn, deadline).await,
+        StartTls::Ftp => lines::negotiate(&lines::FTP, conn, deadline).await,
+        StartTls::Ldap => ldap::negotiate(conn, deadline).await,
+        StartTls::Postgres => postgres::negotiate(conn, deadline).await,
+        StartTls::Mysql => mysql::negotiate(conn, deadline).await,
     }
 }
 
 /// Returns the failure for a server that rejects TLS or doesn't follow the protocol.
-fn refused(talk: &Conversation<'_>, how: &str) -> Failure {
-    Failure::target(Reason::Starttls, format!("{} {how}", talk.shown()))
+fn negotiation_failure(conn: &Conversation<'_>, description: &str) -> Failure {
+    Failure::target(Reason::Starttls, format!("{} {description}", conn.display_name()))
 }
 
 /// Reads until the response has at least `count` bytes.
-async fn at_least(
+async fn read_at_least(
     count: usize,
-    talk: &mut Conversation<'_>,
+    conn: &mut Conversation<'_>,
     deadline: &mut Deadline<'_>,
 ) -> Result<(), Failure> {
-    while talk.answer().len() < count {
-        talk.hear(deadline).await?;
+    while conn.response().len() < count {
+        conn.recv(deadline).await?;
     }
     Ok(())
 }
 
 /// Returns an error if the response is longer than `count` bytes.
-fn exactly(count: usize, talk: &Conversation<'_>) -> Result<(), Failure> {
-    if talk.answer().len() > count {
-        return Err(refused(talk, "went on in the clear after it had agreed to begin TLS"));
+fn ensure_no_trailing_data(count: usize, conn: &Conversation<'_>) -> Result<(), Failure> {
+    if conn.response().len() > count {
+        return Err(negotiation_failure(conn, "went on in the clear after it had agreed to begin TLS"));
     }
     Ok(())
 }

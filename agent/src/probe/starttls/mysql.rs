@@ -1,52 +1,52 @@
 //! TLS negotiation for MySQL and MariaDB, in which the client replies to the server's greeting with
 //! a TLS request.
 
-use super::{at_least, exactly, leave_greeted_mysql, refused};
+use super::{read_at_least, ensure_no_trailing_data, close_mysql_after_greeting, negotiation_failure};
 use crate::probe::conversation::Conversation;
 use crate::probe::deadline::Deadline;
 use crate::probe::failure::Failure;
 use crate::probe::limits;
 use crate::probe::mysql::{
-    ERROR, Greeting, HEAD_BYTES, Login, Packet, QUIT, Step, packet, tls_request,
+    ERROR, Greeting, HEADER_BYTES, Login, Packet, QUIT, LoginStep, encode_packet, tls_request,
 };
 use std::io;
 
-const NO_GREETING: &str = "did not greet as a MySQL server does";
+const INVALID_GREETING: &str = "did not greet as a MySQL server does";
 
 /// Attempts a login without a password, and then disconnects.
-pub(super) async fn log_in(talk: &mut Conversation<'_>, is_secured: bool) -> io::Result<()> {
-    let mut login = Login::of_nobody(is_secured);
-    let mut heard = talk.part(&login.begin()).await?;
-    while let Some(Packet { number, content }) = Packet::read(&heard) {
-        let reply = match login.take(content) {
-            Step::Send(reply) => reply,
-            Step::Unsupported(_) => Vec::new(),
-            Step::LoggedIn => return talk.part(QUIT).await.map(drop),
-            Step::Wait | Step::Failed => break,
+pub(super) async fn log_in_and_quit(conn: &mut Conversation<'_>, uses_tls: bool) -> io::Result<()> {
+    let mut login = Login::anonymous(uses_tls);
+    let mut response = conn.exchange_untimed(&login.handshake_response()).await?;
+    while let Some(Packet { sequence_id, payload }) = Packet::parse(&response) {
+        let reply = match login.handle_packet(payload) {
+            LoginStep::Send(reply) => reply,
+            LoginStep::Unsupported(_) => Vec::new(),
+            LoginStep::LoggedIn => return conn.exchange_untimed(QUIT).await.map(drop),
+            LoginStep::Wait | LoginStep::Failed => break,
         };
-        heard = talk.part(&packet(number.wrapping_add(1), &reply)).await?;
+        response = conn.exchange_untimed(&encode_packet(sequence_id.wrapping_add(1), &reply)).await?;
     }
     Ok(())
 }
 
 pub(super) async fn negotiate(
-    talk: &mut Conversation<'_>,
+    conn: &mut Conversation<'_>,
     deadline: &mut Deadline<'_>,
 ) -> Result<(), Failure> {
-    at_least(HEAD_BYTES, talk, deadline).await?;
-    let length = Packet::length(talk.answer()).filter(|length| *length <= limits::LINE_BYTES);
-    let whole = HEAD_BYTES + length.ok_or_else(|| refused(talk, NO_GREETING))?;
-    at_least(whole, talk, deadline).await?;
+    read_at_least(HEADER_BYTES, conn, deadline).await?;
+    let length = Packet::payload_len(conn.response()).filter(|length| *length <= limits::MAX_LINE_BYTES);
+    let packet_len = HEADER_BYTES + length.ok_or_else(|| negotiation_failure(conn, INVALID_GREETING))?;
+    read_at_least(packet_len, conn, deadline).await?;
 
-    let content = &talk.answer()[HEAD_BYTES..whole];
-    if content.first() == Some(&ERROR) {
-        return Err(refused(talk, "greeted with an error"));
+    let payload = &conn.response()[HEADER_BYTES..packet_len];
+    if payload.first() == Some(&ERROR) {
+        return Err(negotiation_failure(conn, "greeted with an error"));
     }
-    if !Greeting::read(content).ok_or_else(|| refused(talk, NO_GREETING))?.has_tls {
-        leave_greeted_mysql(talk, false, deadline).await;
-        return Err(refused(talk, "is a MySQL server without TLS"));
+    if !Greeting::parse(payload).ok_or_else(|| negotiation_failure(conn, INVALID_GREETING))?.supports_tls {
+        close_mysql_after_greeting(conn, false, deadline).await;
+        return Err(negotiation_failure(conn, "is a MySQL server without TLS"));
     }
 
-    exactly(whole, talk)?;
-    talk.say(&tls_request(), deadline).await
+    ensure_no_trailing_data(packet_len, conn)?;
+    conn.send(&tls_request(), deadline).await
 }

@@ -2,7 +2,7 @@
 //! responds with one byte. See "SSL Session Encryption" in PostgreSQL's "Frontend/Backend Protocol"
 //! documentation.
 
-use super::{at_least, exactly, refused};
+use super::{read_at_least, ensure_no_trailing_data, negotiation_failure};
 use crate::probe::conversation::Conversation;
 use crate::probe::deadline::Deadline;
 use crate::probe::failure::Failure;
@@ -11,15 +11,15 @@ use crate::probe::failure::Failure;
 const SSL_REQUEST: [u8; 8] = [0, 0, 0, 8, 0x04, 0xd2, 0x16, 0x2f];
 
 pub(super) async fn negotiate(
-    talk: &mut Conversation<'_>,
+    conn: &mut Conversation<'_>,
     deadline: &mut Deadline<'_>,
 ) -> Result<(), Failure> {
-    talk.say(&SSL_REQUEST, deadline).await?;
-    at_least(1, talk, deadline).await?;
-    match talk.answer() {
-        [b'S', ..] => exactly(1, talk),
-        [b'N'] => Err(refused(talk, "is a PostgreSQL server without TLS")),
-        [b'E', ..] => Err(refused(talk, "answered the request for TLS with an error")),
-        _ => Err(refused(talk, "did not answer as a PostgreSQL server does")),
+    conn.send(&SSL_REQUEST, deadline).await?;
+    read_at_least(1, conn, deadline).await?;
+    match conn.response() {
+        [b'S', ..] => ensure_no_trailing_data(1, conn),
+        [b'N'] => Err(negotiation_failure(conn, "is a PostgreSQL server without TLS")),
+        [b'E', ..] => Err(negotiation_failure(conn, "answered the request for TLS with an error")),
+        _ => Err(negotiation_failure(conn, "did not answer as a PostgreSQL server does")),
     }
 }

@@ -6,11 +6,11 @@
 mod session;
 mod steps;
 
-use super::{CheckId, Ended, Probe, ProbeContext};
+use super::{CheckId, ProbeOutput, Probe, ProbeContext};
 use crate::probe::failure::Failure;
 use hyperverge_protocol::monitor::MonitorSpec;
 pub use session::Session;
-pub(super) use session::{Secure, secure};
+pub(super) use session::{TlsParams, tls_params};
 use steps::Steps;
 
 /// A probe that connects to a TCP port.
@@ -22,7 +22,7 @@ impl Probe for TcpProbe {
         Session::new(context, spec, spec.tcp.tls, &spec.tcp.steps).map(Self)
     }
 
-    async fn run(&self, context: &ProbeContext, _check: &CheckId<'_>) -> Ended {
+    async fn run(&self, context: &ProbeContext, _check: &CheckId<'_>) -> ProbeOutput {
         self.0.run(context).await
     }
 }

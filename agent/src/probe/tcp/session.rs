@@ -9,7 +9,7 @@ use crate::probe::failure::Failure;
 use crate::probe::route::Route;
 use crate::probe::starttls;
 use crate::probe::tls::TlsClient;
-use crate::probe::{Ended, ProbeContext};
+use crate::probe::{ProbeOutput, ProbeContext};
 use hyperverge_agent_core::judge::{ResponseData, Evaluator};
 use hyperverge_protocol::duration::Span;
 use hyperverge_protocol::monitor::{MonitorSpec, StartTls, Step};
@@ -24,17 +24,17 @@ const MYSQL_PORT: u16 = 3306;
 pub struct Session {
     target: Target,
     route: Route,
-    opening: Opening,
+    tls_mode: TlsMode,
     /// `None` if the check doesn't use TLS.
-    tls: Option<Secure>,
+    tls: Option<TlsParams>,
     steps: Steps,
-    judge: Evaluator,
+    evaluator: Evaluator,
     timeout: Span,
 }
 
 /// Whether and how TLS is started when the connection opens.
 #[derive(Debug, Clone, Copy)]
-enum Opening {
+enum TlsMode {
     Plain,
     Tls,
     StartTls(StartTls),
@@ -42,7 +42,7 @@ enum Opening {
 
 /// The client and server name to use for a TLS handshake.
 #[derive(Debug)]
-pub(in crate::probe) struct Secure {
+pub(in crate::probe) struct TlsParams {
     pub(in crate::probe) client: TlsClient,
     pub(in crate::probe) name: ServerName<'static>,
 }
@@ -53,95 +53,95 @@ impl Session {
     pub fn new(
         context: &ProbeContext,
         spec: &MonitorSpec,
-        tls: bool,
+        implicit_tls: bool,
         steps: &[Step],
     ) -> Result<Self, Failure> {
         let unsupported = |message| Failure::unsupported(Reason::UnsupportedSpec, message);
         let target = Target::new(&spec.target, None, &context.0.egress)?;
-        let opening = match spec.tls.starttls {
-            Some(protocol) => Opening::StartTls(protocol),
-            None if tls => Opening::Tls,
-            None => Opening::Plain,
+        let tls_mode = match spec.tls.starttls {
+            Some(protocol) => TlsMode::StartTls(protocol),
+            None if implicit_tls => TlsMode::Tls,
+            None => TlsMode::Plain,
         };
-        let encrypted = !matches!(opening, Opening::Plain) || steps.contains(&Step::Starttls);
-        let tls = encrypted.then(|| secure(context, spec, &target)).transpose()?;
+        let uses_tls = !matches!(tls_mode, TlsMode::Plain) || steps.contains(&Step::Starttls);
+        let tls = uses_tls.then(|| tls_params(context, spec, &target)).transpose()?;
 
         Ok(Self {
             target,
             route: Route::new(&spec.network),
-            opening,
+            tls_mode,
             tls,
-            steps: Steps::new(steps).map_err(|problem| unsupported(problem.to_string()))?,
-            judge: Evaluator::new(spec).map_err(|problem| unsupported(problem.to_string()))?,
+            steps: Steps::new(steps).map_err(|error| unsupported(error.to_string()))?,
+            evaluator: Evaluator::new(spec).map_err(|error| unsupported(error.to_string()))?,
             timeout: spec.timeout(),
         })
     }
 
     /// Runs one check, subject to the monitor's timeout.
-    pub async fn run(&self, context: &ProbeContext) -> Ended {
-        timed!(self.timeout, |deadline, seen| self.check(context, &mut deadline, &mut seen).await)
+    pub async fn run(&self, context: &ProbeContext) -> ProbeOutput {
+        timed!(self.timeout, |deadline, observation| self.check(context, &mut deadline, &mut observation).await)
     }
 
     async fn check(
         &self,
         context: &ProbeContext,
         deadline: &mut Deadline<'_>,
-        seen: &mut Observation,
+        observation: &mut Observation,
     ) -> Result<(), Failure> {
         let (destination, port) = (&self.target.destination, self.target.port);
-        let wire = dial(context, &self.route, destination, port, deadline, seen).await?;
-        let mut talk = Conversation::new(wire, &self.target.shown);
-        let talked = self.talk(&mut talk, deadline, seen).await;
-        talk.note(seen);
+        let socket = dial(context, &self.route, destination, port, deadline, observation).await?;
+        let mut conn = Conversation::new(socket, &self.target.display_name);
+        let protocol_result = self.run_protocol(&mut conn, deadline, observation).await;
+        conn.record_timings(observation);
 
-        let judged = talked.and_then(|()| {
-            let answer = ResponseData { body: talk.heard(), ..ResponseData::default() };
-            Ok(self.judge.evaluate(seen, &answer, context.0.time.unix_ms())?)
+        let result = protocol_result.and_then(|()| {
+            let response = ResponseData { body: conn.received(), ..ResponseData::default() };
+            Ok(self.evaluator.evaluate(observation, &response, context.0.time.unix_ms())?)
         });
-        if judged.is_err() {
-            seen.sample = talk.sample();
+        if result.is_err() {
+            observation.sample = conn.sample();
         }
-        judged
+        result
     }
 
-    async fn talk(
+    async fn run_protocol(
         &self,
-        talk: &mut Conversation<'_>,
+        conn: &mut Conversation<'_>,
         deadline: &mut Deadline<'_>,
-        seen: &mut Observation,
+        observation: &mut Observation,
     ) -> Result<(), Failure> {
-        match (self.opening, &self.tls) {
-            (Opening::Tls, Some(tls)) => starttls::secure(None, tls, talk, deadline, seen).await?,
-            (Opening::StartTls(protocol), Some(tls)) => {
-                starttls::secure(Some(protocol), tls, talk, deadline, seen).await?;
+        match (self.tls_mode, &self.tls) {
+            (TlsMode::Tls, Some(tls)) => starttls::upgrade(None, tls, conn, deadline, observation).await?,
+            (TlsMode::StartTls(protocol), Some(tls)) => {
+                starttls::upgrade(Some(protocol), tls, conn, deadline, observation).await?;
             }
             _ => {}
         }
-        self.steps.take(talk, self.tls.as_ref(), deadline, seen).await?;
+        self.steps.run(conn, self.tls.as_ref(), deadline, observation).await?;
 
         // Close the session cleanly, unless the monitor has steps and is responsible for doing so.
-        match self.opening {
+        match self.tls_mode {
             _ if !self.steps.is_empty() => {}
-            Opening::StartTls(protocol) => starttls::leave(protocol, talk, deadline).await?,
-            Opening::Plain if self.target.port == MYSQL_PORT => {
-                starttls::leave_mysql(talk, deadline).await;
+            TlsMode::StartTls(protocol) => starttls::close_session(protocol, conn, deadline).await?,
+            TlsMode::Plain if self.target.port == MYSQL_PORT => {
+                starttls::close_mysql(conn, deadline).await;
             }
-            Opening::Plain | Opening::Tls => {}
+            TlsMode::Plain | TlsMode::Tls => {}
         }
-        talk.end(deadline).await
+        conn.finish(deadline).await
     }
 }
 
 /// Builds the parameters for a TLS handshake with the monitor's target.
-pub(in crate::probe) fn secure(
+pub(in crate::probe) fn tls_params(
     context: &ProbeContext,
     spec: &MonitorSpec,
     target: &Target,
-) -> Result<Secure, Failure> {
+) -> Result<TlsParams, Failure> {
     let protocols: Vec<&str> = spec.tls.alpn.iter().map(String::as_str).collect();
     let client = context.0.tls.client(&spec.tls, spec.verifies_certificates(), &protocols)?;
     let name = target.server_name.clone().ok_or_else(|| {
         Failure::unsupported(Reason::UnsupportedSpec, "target must name a host TLS can verify")
     })?;
-    Ok(Secure { client, name })
+    Ok(TlsParams { client, name })
 }

@@ -1,6 +1,6 @@
 //! Runs a monitor's `tcp.steps`, which send data and wait for expected responses.
 
-use super::session::Secure;
+use super::session::TlsParams;
 use crate::probe::conversation::Conversation;
 use crate::probe::deadline::Deadline;
 use crate::probe::failure::Failure;
@@ -17,13 +17,13 @@ pub(super) struct Steps(Vec<Action>);
 
 #[derive(Debug)]
 enum Action {
-    Say(Vec<u8>),
-    Await(Box<Wanted>),
-    BeginTls,
+    Send(Vec<u8>),
+    Expect(Box<Matcher>),
+    StartTls,
 }
 
 #[derive(Debug)]
-enum Wanted {
+enum Matcher {
     /// Matches a substring in a line-based protocol.
     Text(Finder<'static>),
     Bytes(Finder<'static>),
@@ -32,24 +32,24 @@ enum Wanted {
 
 impl Steps {
     pub(super) fn new(steps: &[Step]) -> Result<Self, FieldProblem> {
-        let compiled = steps.iter().enumerate().map(|(at, step)| {
-            let problem = |rule: String| FieldProblem::new(format!("tcp.steps[{at}]"), rule);
-            let bytes = |digits: &str| {
-                hex::decode(digits).map_err(|_| problem("must be hexadecimal digits".to_owned()))
+        let compiled = steps.iter().enumerate().map(|(index, step)| {
+            let step_error = |rule: String| FieldProblem::new(format!("tcp.steps[{index}]"), rule);
+            let decode_hex = |digits: &str| {
+                hex::decode(digits).map_err(|_| step_error("must be hexadecimal digits".to_owned()))
             };
-            let wanted = |matcher| Action::Await(Box::new(matcher));
+            let expect = |matcher| Action::Expect(Box::new(matcher));
             Ok(match step {
-                Step::Send(text) => Action::Say(text.as_bytes().to_vec()),
-                Step::SendHex(digits) => Action::Say(bytes(digits)?),
-                Step::Expect(text) => wanted(Wanted::Text(Finder::new(text).into_owned())),
+                Step::Send(text) => Action::Send(text.as_bytes().to_vec()),
+                Step::SendHex(digits) => Action::Send(decode_hex(digits)?),
+                Step::Expect(text) => expect(Matcher::Text(Finder::new(text).into_owned())),
                 Step::ExpectHex(digits) => {
-                    wanted(Wanted::Bytes(Finder::new(&bytes(digits)?).into_owned()))
+                    expect(Matcher::Bytes(Finder::new(&decode_hex(digits)?).into_owned()))
                 }
                 Step::ExpectRegex(source) => {
-                    let pattern = Pattern::parse(source).map_err(|rule| problem(rule.to_string()));
-                    wanted(Wanted::Pattern(pattern?))
+                    let pattern = Pattern::parse(source).map_err(|rule| step_error(rule.to_string()));
+                    expect(Matcher::Pattern(pattern?))
                 }
-                Step::Starttls => Action::BeginTls,
+                Step::Starttls => Action::StartTls,
             })
         });
         compiled.collect::<Result<_, _>>().map(Self)
@@ -60,24 +60,24 @@ impl Steps {
     }
 
     /// Runs the steps in order.
-    pub(super) async fn take(
+    pub(super) async fn run(
         &self,
-        talk: &mut Conversation<'_>,
-        tls: Option<&Secure>,
+        conn: &mut Conversation<'_>,
+        tls: Option<&TlsParams>,
         deadline: &mut Deadline<'_>,
-        seen: &mut Observation,
+        observation: &mut Observation,
     ) -> Result<(), Failure> {
-        let mut looks = Looks::default();
-        for (at, action) in self.0.iter().enumerate() {
+        let mut throttle = SearchThrottle::default();
+        for (index, action) in self.0.iter().enumerate() {
             match (action, tls) {
-                (Action::Say(bytes), _) => talk.say(bytes, deadline).await?,
-                (Action::Await(wanted), _) => {
-                    listen(at, wanted, talk, &mut looks, deadline).await?;
+                (Action::Send(bytes), _) => conn.send(bytes, deadline).await?,
+                (Action::Expect(matcher), _) => {
+                    read_until_match(index, matcher, conn, &mut throttle, deadline).await?;
                 }
-                (Action::BeginTls, Some(tls)) => {
-                    talk.begin_tls(&tls.client.begin(&tls.name), deadline, seen).await?;
+                (Action::StartTls, Some(tls)) => {
+                    conn.start_tls(&tls.client.new_handshake(&tls.name), deadline, observation).await?;
                 }
-                (Action::BeginTls, None) => {}
+                (Action::StartTls, None) => {}
             }
         }
         Ok(())
@@ -89,57 +89,57 @@ impl Steps {
 /// The response is searched after every read until [`limits::SEARCH_STEP_BUDGET`] is spent. After
 /// that, it is searched only when it doubles in size or ends.
 #[derive(Debug, Default)]
-struct Looks {
-    spent: usize,
+struct SearchThrottle {
+    total_cost: usize,
     /// Length of the response when it was last searched.
-    searched: usize,
+    searched_len: usize,
 }
 
-impl Looks {
+impl SearchThrottle {
     /// Returns `true` if a response of `len` bytes should be searched now, and if so records the
     /// search's `cost`.
-    fn is_due(&mut self, len: usize, steps: usize) -> bool {
-        let due = self.spent < limits::SEARCH_STEPS || len >= 2 * self.searched;
+    fn should_search(&mut self, len: usize, cost: usize) -> bool {
+        let due = self.total_cost < limits::SEARCH_STEP_BUDGET || len >= 2 * self.searched_len;
         if due {
-            self.spent = self.spent.saturating_add(steps);
-            self.searched = len;
+            self.total_cost = self.total_cost.saturating_add(cost);
+            self.searched_len = len;
         }
         due
     }
 }
 
 /// Reads until the response satisfies `matcher`. `step_index` is used in failure messages.
-async fn listen(
-    at: usize,
-    wanted: &Wanted,
-    talk: &mut Conversation<'_>,
-    looks: &mut Looks,
+async fn read_until_match(
+    step_index: usize,
+    matcher: &Matcher,
+    conn: &mut Conversation<'_>,
+    throttle: &mut SearchThrottle,
     deadline: &mut Deadline<'_>,
 ) -> Result<(), Failure> {
-    looks.searched = 0;
+    throttle.searched_len = 0;
     loop {
-        let answer = talk.answer();
-        if looks.is_due(answer.len(), wanted.steps(answer.len()))
-            && wanted.is_in(answer).ok_or_else(|| tiresome(at, talk))?
+        let response = conn.response();
+        if throttle.should_search(response.len(), matcher.search_cost(response.len()))
+            && matcher.is_match(response).ok_or_else(|| search_limit_failure(step_index, conn))?
         {
             return Ok(());
         }
 
-        let heard = talk.hear_or_end(deadline).await;
-        let over = !matches!(heard, Ok(true)) && looks.searched < talk.answer().len();
-        if over && wanted.is_in(talk.answer()).ok_or_else(|| tiresome(at, talk))? {
+        let read_result = conn.recv_or_eof(deadline).await;
+        let needs_final_search = !matches!(read_result, Ok(true)) && throttle.searched_len < conn.response().len();
+        if needs_final_search && matcher.is_match(conn.response()).ok_or_else(|| search_limit_failure(step_index, conn))? {
             return Ok(());
         }
 
-        match heard {
+        match read_result {
             Ok(true) => {}
             // The server closed the connection cleanly, so the response is complete and doesn't
             // match.
-            Ok(false) if !talk.answer().is_empty() => return Err(wrong(at, "closed", talk)),
-            Ok(false) => return Err(talk.ended()),
+            Ok(false) if !conn.response().is_empty() => return Err(mismatch_failure(step_index, "closed", conn)),
+            Ok(false) => return Err(conn.unexpected_eof()),
             // Report a complete but unexpected response as a mismatch rather than a timeout.
-            Err(failure) if is_timeout(&failure) && wanted.was_missed(talk.answer()) => {
-                return Err(wrong(at, "stopped answering", talk));
+            Err(failure) if is_timeout(&failure) && matcher.looks_complete(conn.response()) => {
+                return Err(mismatch_failure(step_index, "stopped answering", conn));
             }
             Err(failure) => return Err(failure),
         }
@@ -152,24 +152,24 @@ fn is_timeout(failure: &Failure) -> bool {
 
 /// Returns the failure for an unexpected response. The expected data is omitted because it may be
 /// secret.
-fn wrong(at: usize, how: &str, talk: &Conversation<'_>) -> Failure {
-    let (shown, count) = (talk.shown(), talk.answer().len());
+fn mismatch_failure(step_index: usize, action: &str, conn: &Conversation<'_>) -> Failure {
+    let (display_name, count) = (conn.display_name(), conn.response().len());
     let message =
-        format!("{shown} {how} after {count} bytes that are not what tcp.steps[{at}] expects");
+        format!("{display_name} {action} after {count} bytes that are not what tcp.steps[{step_index}] expects");
     Failure::target(Reason::Response, message)
 }
 
-fn tiresome(at: usize, talk: &Conversation<'_>) -> Failure {
+fn search_limit_failure(step_index: usize, conn: &Conversation<'_>) -> Failure {
     let message = format!(
-        "{} answers in a way that takes too many steps to search for what tcp.steps[{at}] expects",
-        talk.shown()
+        "{} answers in a way that takes too many steps to search for what tcp.steps[{step_index}] expects",
+        conn.display_name()
     );
     Failure::target(Reason::Response, message)
 }
 
-impl Wanted {
+impl Matcher {
     /// Returns the worst-case number of steps needed to search `len` bytes.
-    fn steps(&self, len: usize) -> usize {
+    fn search_cost(&self, len: usize) -> usize {
         match self {
             Self::Text(_) | Self::Bytes(_) => 1 + len / 32,
             Self::Pattern(pattern) => pattern.steps(len),
@@ -177,19 +177,19 @@ impl Wanted {
     }
 
     /// Returns whether `response` matches, or `None` if the search exceeded its step limit.
-    fn is_in(&self, answer: &[u8]) -> Option<bool> {
+    fn is_match(&self, response: &[u8]) -> Option<bool> {
         match self {
-            Self::Text(finder) | Self::Bytes(finder) => Some(finder.find(answer).is_some()),
-            Self::Pattern(pattern) => pattern.is_match(answer).ok(),
+            Self::Text(finder) | Self::Bytes(finder) => Some(finder.find(response).is_some()),
+            Self::Pattern(pattern) => pattern.is_match(response).ok(),
         }
     }
 
     /// Returns `true` if `response` appears complete, because it is as long as the expected bytes
     /// or ends with a newline.
-    fn was_missed(&self, answer: &[u8]) -> bool {
+    fn looks_complete(&self, response: &[u8]) -> bool {
         match self {
-            Self::Bytes(finder) => answer.len() >= finder.needle().len(),
-            Self::Text(_) | Self::Pattern(_) => answer.ends_with(b"\n"),
+            Self::Bytes(finder) => response.len() >= finder.needle().len(),
+            Self::Text(_) | Self::Pattern(_) => response.ends_with(b"\n"),
         }
     }
 }
@@ -199,27 +199,27 @@ mod tests {
     use super::*;
 
     #[test]
-    fn an_answer_in_very_many_pieces_is_searched_now_and_then() {
-        let wanted = Wanted::Pattern(Pattern::parse("(?-u)(?:x.{1,200}){1,5}y").expect("good"));
-        let mut looks = Looks::default();
+    fn searches_of_fragmented_response_are_throttled() {
+        let matcher = Matcher::Pattern(Pattern::parse("(?-u)(?:x.{1,200}){1,5}y").expect("good"));
+        let mut throttle = SearchThrottle::default();
         let mut searches = 0;
-        for len in 0..=limits::CONVERSATION_BYTES {
-            searches += usize::from(looks.is_due(len, wanted.steps(len)));
+        for len in 0..=limits::MAX_CONVERSATION_BYTES {
+            searches += usize::from(throttle.should_search(len, matcher.search_cost(len)));
         }
         assert!(searches < 1_000, "{searches}");
-        let most = wanted.steps(limits::CONVERSATION_BYTES);
-        assert!(looks.spent < limits::SEARCH_STEPS + 16 * most, "{looks:?}");
-        assert!(looks.searched >= limits::CONVERSATION_BYTES / 2, "{looks:?}");
+        let max_cost = matcher.search_cost(limits::MAX_CONVERSATION_BYTES);
+        assert!(throttle.total_cost < limits::SEARCH_STEP_BUDGET + 16 * max_cost, "{throttle:?}");
+        assert!(throttle.searched_len >= limits::MAX_CONVERSATION_BYTES / 2, "{throttle:?}");
 
         // A cheap search runs after every read.
-        let mut looks = Looks::default();
-        let wanted = Wanted::Text(Finder::new("220").into_owned());
-        assert!((0..1_000).all(|len| looks.is_due(len, wanted.steps(len))));
+        let mut throttle = SearchThrottle::default();
+        let matcher = Matcher::Text(Finder::new("220").into_owned());
+        assert!((0..1_000).all(|len| throttle.should_search(len, matcher.search_cost(len))));
     }
 
     #[test]
-    fn what_cannot_be_compiled_names_its_step() {
-        for (step, sentence) in [
+    fn compile_error_includes_step_index() {
+        for (step, expected) in [
             (Step::SendHex("0g".to_owned()), "tcp.steps[1] must be hexadecimal digits"),
             (Step::ExpectHex("012".to_owned()), "tcp.steps[1] must be hexadecimal digits"),
             (
@@ -227,8 +227,8 @@ mod tests {
                 "tcp.steps[1] must be a regular expression: unclosed group",
             ),
         ] {
-            let problem = Steps::new(&[Step::Send("x".to_owned()), step]).expect_err("a problem");
-            assert_eq!(problem.to_string(), sentence);
+            let error = Steps::new(&[Step::Send("x".to_owned()), step]).expect_err("a problem");
+            assert_eq!(error.to_string(), expected);
         }
     }
 }

@@ -15,29 +15,29 @@ use std::sync::LazyLock;
 type Algorithm = &'static dyn SignatureVerificationAlgorithm;
 
 /// Returns the algorithms used to verify certificate and handshake signatures.
-pub(super) fn all() -> WebPkiSupportedAlgorithms {
+pub(super) fn supported() -> WebPkiSupportedAlgorithms {
     // rustls needs `'static` slices, so build and leak them only once.
-    static ALL: LazyLock<WebPkiSupportedAlgorithms> = LazyLock::new(|| {
-        let rings = ring::default_provider().signature_verification_algorithms;
-        let mut mapping: Vec<(SignatureScheme, &'static [Algorithm])> = rings.mapping.to_vec();
+    static ALGORITHMS: LazyLock<WebPkiSupportedAlgorithms> = LazyLock::new(|| {
+        let defaults = ring::default_provider().signature_verification_algorithms;
+        let mut mapping: Vec<(SignatureScheme, &'static [Algorithm])> = defaults.mapping.to_vec();
         // Add P-521 to the existing schemes, because a TLS 1.2 scheme doesn't fix the curve.
         for (scheme, algorithms) in &mut mapping {
-            let more: Algorithm = match scheme {
+            let extra: Algorithm = match scheme {
                 SignatureScheme::ECDSA_NISTP256_SHA256 => &P521_SHA256,
                 SignatureScheme::ECDSA_NISTP384_SHA384 => &P521_SHA384,
                 _ => continue,
             };
-            *algorithms = [*algorithms, &[more]].concat().leak();
+            *algorithms = [*algorithms, &[extra]].concat().leak();
         }
         // TLS 1.3 uses only the first algorithm, so that one must match the scheme's name.
-        mapping.push((SignatureScheme::ECDSA_NISTP521_SHA512, &OURS[..3]));
-        let all = [rings.all, &OURS].concat();
-        WebPkiSupportedAlgorithms { all: all.leak(), mapping: mapping.leak() }
+        mapping.push((SignatureScheme::ECDSA_NISTP521_SHA512, &EXTRA_ALGORITHMS[..3]));
+        let combined = [defaults.all, &EXTRA_ALGORITHMS].concat();
+        WebPkiSupportedAlgorithms { all: combined.leak(), mapping: mapping.leak() }
     });
-    *ALL
+    *ALGORITHMS
 }
 
-type Verifies = fn(&[u8], &[u8], &[u8]) -> Option<()>;
+type VerifyFn = fn(&[u8], &[u8], &[u8]) -> Option<()>;
 
 /// An ECDSA verifier for one combination of curve and digest.
 #[derive(Debug)]
@@ -46,7 +46,7 @@ struct Ecdsa {
     id: AlgorithmIdentifier,
     digest: fn(&[u8]) -> Vec<u8>,
     /// Verifies a signature, given the public key, the digest and the signature.
-    verifies: Verifies,
+    verify: VerifyFn,
 }
 
 macro_rules! ecdsa {
@@ -70,7 +70,7 @@ ecdsa!(P521_SHA256: ECDSA_P521, ECDSA_SHA256, Sha256, p521);
 ecdsa!(P384_SHA512: ECDSA_P384, ECDSA_SHA512, Sha512, p384);
 ecdsa!(P256_SHA512: ECDSA_P256, ECDSA_SHA512, Sha512, p256);
 
-static OURS: [Algorithm; 5] =
+static EXTRA_ALGORITHMS: [Algorithm; 5] =
     [&P521_SHA512, &P384_SHA512, &P256_SHA512, &P521_SHA384, &P521_SHA256];
 
 impl SignatureVerificationAlgorithm for Ecdsa {
@@ -80,7 +80,7 @@ impl SignatureVerificationAlgorithm for Ecdsa {
         message: &[u8],
         signature: &[u8],
     ) -> Result<(), InvalidSignature> {
-        (self.verifies)(public_key, &(self.digest)(message), signature).ok_or(InvalidSignature)
+        (self.verify)(public_key, &(self.digest)(message), signature).ok_or(InvalidSignature)
     }
 
     fn public_key_alg_id(&self) -> AlgorithmIdentifier {

@@ -16,9 +16,9 @@ use x509_parser::public_key::PublicKey;
 use x509_parser::x509::X509Name;
 
 /// Maximum length of a certificate name in failure messages.
-const NAME_BYTES: usize = 100;
+const MAX_NAME_BYTES: usize = 100;
 /// Minimum RSA key size, as required by NIST SP 800-131A and all browsers.
-const RSA_BITS: usize = 2048;
+const MIN_RSA_BITS: usize = 2048;
 
 /// Parses `certificate`, returning `None` if it is malformed. Extensions are parsed on demand.
 pub(super) fn parse<'a>(certificate: &'a CertificateDer<'_>) -> Option<X509Certificate<'a>> {
@@ -27,12 +27,12 @@ pub(super) fn parse<'a>(certificate: &'a CertificateDer<'_>) -> Option<X509Certi
 }
 
 /// Returns the certificate's expiry time in seconds since the Unix epoch.
-pub(super) fn expires_s(certificate: &X509Certificate<'_>) -> i64 {
+pub(super) fn expiry_secs(certificate: &X509Certificate<'_>) -> i64 {
     certificate.validity().not_after.timestamp()
 }
 
 /// Returns the length of the certificate's validity period in seconds.
-pub(super) fn lifetime_s(certificate: &X509Certificate<'_>) -> i64 {
+pub(super) fn lifetime_secs(certificate: &X509Certificate<'_>) -> i64 {
     let validity = certificate.validity();
     validity.not_after.timestamp().saturating_sub(validity.not_before.timestamp())
 }
@@ -43,33 +43,33 @@ pub(super) fn is_self_signed(certificate: &X509Certificate<'_>) -> bool {
 }
 
 /// Returns the part of `certificate` that is covered by the issuer's signature.
-pub(super) fn signed_part(certificate: &CertificateDer<'_>) -> Option<Vec<u8>> {
+pub(super) fn tbs_bytes(certificate: &CertificateDer<'_>) -> Option<Vec<u8>> {
     parse(certificate).map(|parsed| parsed.tbs_certificate.as_ref().to_vec())
 }
 
 /// Returns a copy of a CA certificate with its CA flag cleared, which invalidates the signature.
-pub(super) fn without_authority(
+pub(super) fn clear_ca_flag(
     certificate: &CertificateDer<'_>,
 ) -> Option<CertificateDer<'static>> {
     let parsed = parse(certificate)?;
-    let value = extension(&parsed, &OID_X509_EXT_BASIC_CONSTRAINTS)?;
+    let value = find_extension(&parsed, &OID_X509_EXT_BASIC_CONSTRAINTS)?;
     // `BasicConstraints` is a sequence whose first element is the `cA` boolean.
     let [0x30, _, 0x01, 0x01, 0xff, ..] = value else { return None };
-    let at = value.as_ptr().addr().checked_sub(certificate.as_ptr().addr())? + 4;
+    let flag_offset = value.as_ptr().addr().checked_sub(certificate.as_ptr().addr())? + 4;
     let mut copy = certificate.to_vec();
-    *copy.get_mut(at).filter(|byte| **byte == 0xff)? = 0;
+    *copy.get_mut(flag_offset).filter(|byte| **byte == 0xff)? = 0;
     Some(copy.into())
 }
 
 /// Returns `true` if the certificate has an extended key usage that excludes server authentication.
-pub(super) fn is_for_no_server(certificate: &X509Certificate<'_>) -> bool {
-    extension(certificate, &OID_X509_EXT_EXTENDED_KEY_USAGE)
+pub(super) fn lacks_server_auth(certificate: &X509Certificate<'_>) -> bool {
+    find_extension(certificate, &OID_X509_EXT_EXTENDED_KEY_USAGE)
         .and_then(|value| ExtendedKeyUsage::from_der(value).ok())
         .is_some_and(|(_, usage)| !usage.server_auth)
 }
 
-fn extension<'a>(certificate: &X509Certificate<'a>, oid: &Oid<'_>) -> Option<&'a [u8]> {
-    certificate.iter_extensions().find(|extension| extension.oid == *oid).map(|one| one.value)
+fn find_extension<'a>(certificate: &X509Certificate<'a>, oid: &Oid<'_>) -> Option<&'a [u8]> {
+    certificate.iter_extensions().find(|extension| extension.oid == *oid).map(|extension| extension.value)
 }
 
 /// Returns the certificate's DER-encoded subject.
@@ -81,23 +81,23 @@ pub(super) fn subject_der(certificate: &CertificateDer<'_>) -> Option<Vec<u8>> {
 pub(super) fn subject(certificate: &X509Certificate<'_>) -> String {
     common_name(certificate.subject())
         .or_else(|| alternative_name(certificate))
-        .unwrap_or_else(|| name(certificate.subject()))
+        .unwrap_or_else(|| format_name(certificate.subject()))
 }
 
 /// Returns the common name, falling back to the full distinguished name.
-pub(super) fn name(name: &X509Name<'_>) -> String {
-    common_name(name).unwrap_or_else(|| shown(&name.to_string()))
+pub(super) fn format_name(name: &X509Name<'_>) -> String {
+    common_name(name).unwrap_or_else(|| sanitise_name(&name.to_string()))
 }
 
 fn common_name(name: &X509Name<'_>) -> Option<String> {
-    name.iter_common_name().next()?.as_str().ok().map(shown)
+    name.iter_common_name().next()?.as_str().ok().map(sanitise_name)
 }
 
 fn alternative_name(certificate: &X509Certificate<'_>) -> Option<String> {
-    let value = extension(certificate, &OID_X509_EXT_SUBJECT_ALT_NAME)?;
+    let value = find_extension(certificate, &OID_X509_EXT_SUBJECT_ALT_NAME)?;
     let (_, names) = SubjectAlternativeName::from_der(value).ok()?;
     names.general_names.iter().find_map(|name| match name {
-        GeneralName::DNSName(name) => Some(shown(name)),
+        GeneralName::DNSName(name) => Some(sanitise_name(name)),
         GeneralName::IPAddress(bytes) => match <[u8; 4]>::try_from(*bytes) {
             Ok(v4) => Some(std::net::Ipv4Addr::from(v4).to_string()),
             Err(_) => {
@@ -110,18 +110,18 @@ fn alternative_name(certificate: &X509Certificate<'_>) -> Option<String> {
 
 /// Truncates an untrusted name and strips control characters, so that it is safe to include in
 /// messages.
-pub(super) fn shown(text: &str) -> String {
-    let end = text.floor_char_boundary(NAME_BYTES);
+pub(super) fn sanitise_name(text: &str) -> String {
+    let end = text.floor_char_boundary(MAX_NAME_BYTES);
     text[..end].chars().filter(|c| !c.is_control()).collect()
 }
 
 /// Describes a weak key or signature, as a phrase such as "is signed with SHA-1".
 ///
 /// The signature is ignored if `is_root` is set, because a root is trusted by its key.
-pub(super) fn weakness(certificate: &X509Certificate<'_>, is_root: bool) -> Option<String> {
+pub(super) fn describe_weakness(certificate: &X509Certificate<'_>, is_root: bool) -> Option<String> {
     if let Ok(PublicKey::RSA(key)) = certificate.public_key().parsed() {
-        let bits = bits(key.modulus);
-        if bits < RSA_BITS {
+        let bits = bit_length(key.modulus);
+        if bits < MIN_RSA_BITS {
             return Some(format!("has an RSA key of only {bits} bits"));
         }
     }
@@ -138,24 +138,24 @@ static WEAK_SIGNATURES: [(Oid<'static>, &str); 4] = [
     (OID_PKCS1_MD2WITHRSAENC, "MD2"),
 ];
 
-fn bits(number: &[u8]) -> usize {
-    let zeros = number.iter().take_while(|byte| **byte == 0).count();
-    let digits = &number[zeros..];
-    let leading = digits.first().map_or(0, |first| first.leading_zeros());
-    digits.len() * 8 - usize::try_from(leading).unwrap_or_default()
+fn bit_length(number: &[u8]) -> usize {
+    let zero_bytes = number.iter().take_while(|byte| **byte == 0).count();
+    let significant = &number[zero_bytes..];
+    let leading_zeros = significant.first().map_or(0, |first| first.leading_zeros());
+    significant.len() * 8 - usize::try_from(leading_zeros).unwrap_or_default()
 }
 
 /// Checks only that `now` is within the certificate's validity period.
-pub(super) fn verify_time(
+pub(super) fn verify_validity_period(
     certificate: &CertificateDer<'_>,
     now: UnixTime,
 ) -> Result<(), CertificateError> {
     let parsed = parse(certificate).ok_or(CertificateError::BadEncoding)?;
-    let now_s = i64::try_from(now.as_secs()).unwrap_or(i64::MAX);
+    let now_secs = i64::try_from(now.as_secs()).unwrap_or(i64::MAX);
     let validity = parsed.validity();
-    if now_s > validity.not_after.timestamp() {
+    if now_secs > validity.not_after.timestamp() {
         Err(CertificateError::Expired)
-    } else if now_s < validity.not_before.timestamp() {
+    } else if now_secs < validity.not_before.timestamp() {
         Err(CertificateError::NotValidYet)
     } else {
         Ok(())
@@ -167,7 +167,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn a_number_is_as_long_as_its_highest_bit() {
+    fn bit_length_ignores_leading_zeros() {
         for (number, length) in [
             (&[][..], 0),
             (&[0, 0], 0),
@@ -176,34 +176,34 @@ mod tests {
             (&[0, 0xff, 0xff], 16),
             (&[1, 0], 9),
         ] {
-            assert_eq!(bits(number), length, "{number:?}");
+            assert_eq!(bit_length(number), length, "{number:?}");
         }
     }
 
     #[test]
-    fn names_are_the_common_one_else_the_first_alternative() {
-        let of = |common: Option<&str>, names: &[&str]| {
+    fn subject_falls_back_from_common_name_to_san() {
+        let subject_for = |common_name: Option<&str>, names: &[&str]| {
             let names = names.iter().map(|name| (*name).to_owned()).collect::<Vec<_>>();
             let mut params = rcgen::CertificateParams::new(names).expect("names");
             params.distinguished_name = rcgen::DistinguishedName::new();
-            if let Some(common) = common {
-                params.distinguished_name.push(rcgen::DnType::CommonName, common);
+            if let Some(common_name) = common_name {
+                params.distinguished_name.push(rcgen::DnType::CommonName, common_name);
             }
             let key = rcgen::KeyPair::generate().expect("a key");
-            let made = params.self_signed(&key).expect("a certificate");
-            subject(&parse(made.der()).expect("a certificate"))
+            let certificate = params.self_signed(&key).expect("a certificate");
+            subject(&parse(certificate.der()).expect("a certificate"))
         };
-        assert_eq!(of(Some("The Shop"), &["shop.test"]), "The Shop");
-        assert_eq!(of(None, &["shop.test", "other.test"]), "shop.test");
-        assert_eq!(of(None, &["2001:db8::1"]), "2001:db8::1");
-        assert_eq!(of(None, &["192.0.2.1"]), "192.0.2.1");
-        assert_eq!(of(None, &[]), "");
-        assert_eq!(of(Some("a\u{7}b"), &[]), "ab");
-        assert_eq!(of(Some(&"é".repeat(200)), &[]).len(), NAME_BYTES);
+        assert_eq!(subject_for(Some("The Shop"), &["shop.test"]), "The Shop");
+        assert_eq!(subject_for(None, &["shop.test", "other.test"]), "shop.test");
+        assert_eq!(subject_for(None, &["2001:db8::1"]), "2001:db8::1");
+        assert_eq!(subject_for(None, &["192.0.2.1"]), "192.0.2.1");
+        assert_eq!(subject_for(None, &[]), "");
+        assert_eq!(subject_for(Some("a\u{7}b"), &[]), "ab");
+        assert_eq!(subject_for(Some(&"é".repeat(200)), &[]).len(), MAX_NAME_BYTES);
     }
 
     #[test]
-    fn what_is_no_certificate_says_nothing() {
+    fn malformed_certificate_fails_to_parse() {
         for bytes in [&b""[..], b"\x30", b"\x30\x03abc", &[0x30; 64]] {
             assert!(parse(&CertificateDer::from(bytes)).is_none());
         }

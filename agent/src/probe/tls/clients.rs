@@ -8,8 +8,8 @@ use super::algorithms;
 use super::groups;
 use super::handshake::Handshake;
 use super::options::{self, TlsOptionsError};
-use super::recent::Recent;
-use super::verifier::{Rules, Trust};
+use super::recent::ChainCache;
+use super::verifier::{VerificationPolicy, TrustStore};
 use crate::control_time::ControlTime;
 use crate::probe::limits;
 use hyperverge_protocol::monitor::TlsOptions;
@@ -27,56 +27,56 @@ use std::sync::{Arc, Mutex, MutexGuard, PoisonError, Weak};
 pub struct TlsClients {
     provider: Arc<CryptoProvider>,
     time: Arc<ControlTime>,
-    agents: Arc<Trust>,
-    anybody: Arc<Trust>,
-    recent: Arc<Recent>,
-    shared: Mutex<Shared>,
+    default_trust: Arc<TrustStore>,
+    insecure_trust: Arc<TrustStore>,
+    chain_cache: Arc<ChainCache>,
+    caches: Mutex<Caches>,
 }
 
 #[derive(Default)]
-struct Shared {
-    authorities: Kept<Trust>,
-    clients: Kept<Common>,
+struct Caches {
+    custom_cas: WeakCache<TrustStore>,
+    clients: WeakCache<SharedConfig>,
 }
 
 /// A TLS client that may be shared by several monitors. Cheap to clone.
 #[derive(Clone)]
 pub struct TlsClient {
-    common: Arc<Common>,
+    shared: Arc<SharedConfig>,
     /// Overrides the target's host name for SNI and certificate verification.
     server_name: Option<ServerName<'static>>,
 }
 
 /// Configuration shared by all of a client's handshakes.
-pub(super) struct Common {
+pub(super) struct SharedConfig {
     pub(super) config: ClientConfig,
-    pub(super) rules: Arc<Rules>,
+    pub(super) policy: Arc<VerificationPolicy>,
 }
 
 /// Returns a crypto provider that prefers AES-128 with SHA-256, as browsers do. Most CPUs
 /// accelerate this suite, and SHA-384 makes handshakes a few per cent slower.
-fn provider() -> CryptoProvider {
+fn crypto_provider() -> CryptoProvider {
     let mut provider = rustls::crypto::ring::default_provider();
-    provider.signature_verification_algorithms = algorithms::all();
-    provider.kx_groups = groups::all();
-    let first = CipherSuite::TLS13_AES_128_GCM_SHA256;
-    provider.cipher_suites.sort_by_key(|suite| suite.suite() != first);
+    provider.signature_verification_algorithms = algorithms::supported();
+    provider.kx_groups = groups::supported();
+    let preferred = CipherSuite::TLS13_AES_128_GCM_SHA256;
+    provider.cipher_suites.sort_by_key(|suite| suite.suite() != preferred);
     provider
 }
 
 impl TlsClients {
     /// Creates a cache of clients that trust `roots` and check certificate validity against `time`.
     pub fn new(roots: &Roots, time: &ControlTime) -> Self {
-        let provider = Arc::new(provider());
-        let agents = Trust::of_agent(&provider, roots);
-        let anybody = Trust::anybody(&provider);
+        let provider = Arc::new(crypto_provider());
+        let default_trust = TrustStore::from_roots(&provider, roots);
+        let insecure_trust = TrustStore::accept_all(&provider);
         Self {
             provider,
             time: Arc::new(time.clone()),
-            agents: Arc::new(agents),
-            anybody: Arc::new(anybody),
-            recent: Arc::default(),
-            shared: Mutex::default(),
+            default_trust: Arc::new(default_trust),
+            insecure_trust: Arc::new(insecure_trust),
+            chain_cache: Arc::default(),
+            caches: Mutex::default(),
         }
     }
 
@@ -90,8 +90,8 @@ impl TlsClients {
         verify: bool,
         protocols: &[&str],
     ) -> Result<TlsClient, TlsOptionsError> {
-        let server_name = options.server_name.as_deref().map(options::server_name).transpose()?;
-        let key = digest(&(
+        let server_name = options.server_name.as_deref().map(options::parse_server_name).transpose()?;
+        let key = cache_key(&(
             verify,
             &options.ca,
             &options.certificate,
@@ -101,49 +101,49 @@ impl TlsClients {
             protocols,
         ));
 
-        let mut shared = self.lock();
-        if let Some(common) = shared.clients.find(&key) {
-            return Ok(TlsClient { common, server_name });
+        let mut caches = self.lock();
+        if let Some(shared) = caches.clients.get(&key) {
+            return Ok(TlsClient { shared, server_name });
         }
 
         let trust = match &options.ca {
-            _ if !verify => Arc::clone(&self.anybody),
-            None => Arc::clone(&self.agents),
-            Some(pem) => self.authorities(&mut shared.authorities, pem)?,
+            _ if !verify => Arc::clone(&self.insecure_trust),
+            None => Arc::clone(&self.default_trust),
+            Some(pem) => self.custom_trust(&mut caches.custom_cas, pem)?,
         };
-        let rules = Arc::new(Rules::new(trust, options::pins(&options.pins)?, &self.recent));
-        let config = options::config((&self.provider, &self.time), options, &rules, protocols)?;
-        let common = Arc::new(Common { config, rules });
-        shared.clients.keep(key, &common);
-        Ok(TlsClient { common, server_name })
+        let policy = Arc::new(VerificationPolicy::new(trust, options::parse_pins(&options.pins)?, &self.chain_cache));
+        let config = options::build_config((&self.provider, &self.time), options, &policy, protocols)?;
+        let shared = Arc::new(SharedConfig { config, policy });
+        caches.clients.insert(key, &shared);
+        Ok(TlsClient { shared, server_name })
     }
 
     /// Returns a trust store for the CAs in `pem`. Stores are cached because many monitors trust
     /// the same CAs.
-    fn authorities(
+    fn custom_trust(
         &self,
-        kept: &mut Kept<Trust>,
+        cache: &mut WeakCache<TrustStore>,
         pem: &str,
-    ) -> Result<Arc<Trust>, TlsOptionsError> {
-        let key = digest(&pem);
-        if let Some(trust) = kept.find(&key) {
+    ) -> Result<Arc<TrustStore>, TlsOptionsError> {
+        let key = cache_key(&pem);
+        if let Some(trust) = cache.get(&key) {
             return Ok(trust);
         }
-        let trust = Arc::new(Trust::private(&self.provider, pem.as_bytes())?);
-        kept.keep(key, &trust);
+        let trust = Arc::new(TrustStore::from_pem(&self.provider, pem.as_bytes())?);
+        cache.insert(key, &trust);
         Ok(trust)
     }
 
-    fn lock(&self) -> MutexGuard<'_, Shared> {
+    fn lock(&self) -> MutexGuard<'_, Caches> {
         // Ignore poisoning, because a panic can't leave the maps partially updated.
-        self.shared.lock().unwrap_or_else(PoisonError::into_inner)
+        self.caches.lock().unwrap_or_else(PoisonError::into_inner)
     }
 }
 
 impl TlsClient {
     /// Prepares a handshake with `host`, or with `tls.server_name` if that is configured.
-    pub fn begin(&self, host: &ServerName<'static>) -> Handshake {
-        Handshake::new(&self.common, self.server_name.as_ref().unwrap_or(host).clone())
+    pub fn new_handshake(&self, host: &ServerName<'static>) -> Handshake {
+        Handshake::new(&self.shared, self.server_name.as_ref().unwrap_or(host).clone())
     }
 }
 
@@ -159,9 +159,9 @@ impl fmt::Debug for TlsClients {
     }
 }
 
-type Key = [u8; 32];
+type CacheKey = [u8; 32];
 
-fn digest(parts: &impl serde::Serialize) -> Key {
+fn cache_key(parts: &impl serde::Serialize) -> CacheKey {
     // Serialising strings and lists of strings can't fail.
     let bytes = serde_json::to_vec(parts).unwrap_or_default();
     Sha256::digest(bytes).into()
@@ -169,26 +169,26 @@ fn digest(parts: &impl serde::Serialize) -> Key {
 
 /// A cache of weak references. Dead entries are removed whenever the map doubles in size, so it
 /// holds at most twice as many entries as live values.
-struct Kept<T> {
-    entries: BTreeMap<Key, Weak<T>>,
-    sweep_at: usize,
+struct WeakCache<T> {
+    entries: BTreeMap<CacheKey, Weak<T>>,
+    sweep_threshold: usize,
 }
 
-impl<T> Default for Kept<T> {
+impl<T> Default for WeakCache<T> {
     fn default() -> Self {
-        Self { entries: BTreeMap::new(), sweep_at: limits::TLS_SWEEP }
+        Self { entries: BTreeMap::new(), sweep_threshold: limits::TLS_CACHE_SWEEP_THRESHOLD }
     }
 }
 
-impl<T> Kept<T> {
-    fn find(&self, key: &Key) -> Option<Arc<T>> {
+impl<T> WeakCache<T> {
+    fn get(&self, key: &CacheKey) -> Option<Arc<T>> {
         self.entries.get(key)?.upgrade()
     }
 
-    fn keep(&mut self, key: Key, value: &Arc<T>) {
-        if self.entries.len() >= self.sweep_at {
+    fn insert(&mut self, key: CacheKey, value: &Arc<T>) {
+        if self.entries.len() >= self.sweep_threshold {
             self.entries.retain(|_, value| value.strong_count() > 0);
-            self.sweep_at = (self.entries.len() * 2).max(limits::TLS_SWEEP);
+            self.sweep_threshold = (self.entries.len() * 2).max(limits::TLS_CACHE_SWEEP_THRESHOLD);
         }
         self.entries.insert(key, Arc::downgrade(value));
     }
@@ -199,39 +199,39 @@ mod tests {
     use super::super::alpn;
     use super::*;
 
-    fn pinned(number: usize) -> TlsOptions {
+    fn options_with_pin(number: usize) -> TlsOptions {
         TlsOptions { pins: vec![format!("{number:064x}")], ..TlsOptions::default() }
     }
 
     #[test]
-    fn monitors_alike_share_one_configuration() {
+    fn monitors_with_equal_options_share_config() {
         let clients = TlsClients::new(&Roots::default(), &ControlTime::default());
-        let of = |options: &TlsOptions, verify, protocols| {
+        let client_for = |options: &TlsOptions, verify, protocols| {
             clients.client(options, verify, protocols).expect("a client")
         };
-        let plain = TlsOptions::default();
-        let named = TlsOptions { server_name: Some("a.test".to_owned()), ..plain.clone() };
-        let one = of(&plain, true, alpn::HTTP_1);
-        let same = |other: &TlsClient| Arc::ptr_eq(&one.common, &other.common);
-        assert!(same(&of(&plain, true, alpn::HTTP_1)));
-        assert!(same(&of(&named, true, alpn::HTTP_1)), "the name is not in the configuration");
-        assert!(!same(&of(&plain, false, alpn::HTTP_1)));
-        assert!(!same(&of(&plain, true, alpn::HTTP_2)));
-        assert!(!same(&of(&pinned(1), true, alpn::HTTP_1)));
+        let defaults = TlsOptions::default();
+        let with_server_name = TlsOptions { server_name: Some("a.test".to_owned()), ..defaults.clone() };
+        let base = client_for(&defaults, true, alpn::HTTP_1);
+        let shares_config = |other: &TlsClient| Arc::ptr_eq(&base.shared, &other.shared);
+        assert!(shares_config(&client_for(&defaults, true, alpn::HTTP_1)));
+        assert!(shares_config(&client_for(&with_server_name, true, alpn::HTTP_1)), "the name is not in the configuration");
+        assert!(!shares_config(&client_for(&defaults, false, alpn::HTTP_1)));
+        assert!(!shares_config(&client_for(&defaults, true, alpn::HTTP_2)));
+        assert!(!shares_config(&client_for(&options_with_pin(1), true, alpn::HTTP_1)));
     }
 
     #[test]
-    fn configurations_go_with_their_monitors() {
+    fn unused_configs_are_evicted() {
         let clients = TlsClients::new(&Roots::default(), &ControlTime::default());
-        for number in 0..limits::TLS_SWEEP * 10 {
-            clients.client(&pinned(number), true, alpn::NONE).expect("a client");
+        for number in 0..limits::TLS_CACHE_SWEEP_THRESHOLD * 10 {
+            clients.client(&options_with_pin(number), true, alpn::NONE).expect("a client");
         }
-        assert!(clients.lock().clients.entries.len() <= limits::TLS_SWEEP);
+        assert!(clients.lock().clients.entries.len() <= limits::TLS_CACHE_SWEEP_THRESHOLD);
 
-        let held: Vec<_> = (0..limits::TLS_SWEEP * 3)
-            .map(|number| clients.client(&pinned(number), true, alpn::NONE).expect("a client"))
+        let live_clients: Vec<_> = (0..limits::TLS_CACHE_SWEEP_THRESHOLD * 3)
+            .map(|number| clients.client(&options_with_pin(number), true, alpn::NONE).expect("a client"))
             .collect();
-        let again = clients.client(&pinned(0), true, alpn::NONE).expect("a client");
-        assert!(Arc::ptr_eq(&again.common, &held[0].common));
+        let cached = clients.client(&options_with_pin(0), true, alpn::NONE).expect("a client");
+        assert!(Arc::ptr_eq(&cached.shared, &live_clients[0].shared));
     }
 }

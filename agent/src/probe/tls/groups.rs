@@ -13,10 +13,10 @@ use rustls::crypto::{ActiveKeyExchange, GetRandomFailed, SharedSecret, Supported
 use rustls::ffdhe_groups::FfdheGroup;
 use rustls::{Error, NamedGroup, PeerMisbehaved};
 
-pub(in crate::probe) fn all() -> Vec<&'static dyn SupportedKxGroup> {
-    let mut all = ring::default_provider().kx_groups;
-    all.push(&Secp521r1);
-    all
+pub(in crate::probe) fn supported() -> Vec<&'static dyn SupportedKxGroup> {
+    let mut groups = ring::default_provider().kx_groups;
+    groups.push(&Secp521r1);
+    groups
 }
 
 #[derive(Debug)]
@@ -26,8 +26,8 @@ impl SupportedKxGroup for Secp521r1 {
     fn start(&self) -> Result<Box<dyn ActiveKeyExchange>, Error> {
         let secret =
             EphemeralSecret::try_generate_from_rng(&mut SysRng).map_err(|_| GetRandomFailed)?;
-        let share = secret.public_key().to_sec1_point(false);
-        Ok(Box::new(Exchange { secret, share }))
+        let public_key = secret.public_key().to_sec1_point(false);
+        Ok(Box::new(KeyExchange { secret, public_key }))
     }
 
     fn ffdhe_group(&self) -> Option<FfdheGroup<'static>> {
@@ -39,26 +39,26 @@ impl SupportedKxGroup for Secp521r1 {
     }
 }
 
-struct Exchange {
+struct KeyExchange {
     secret: EphemeralSecret,
-    share: Sec1Point,
+    public_key: Sec1Point,
 }
 
-impl ActiveKeyExchange for Exchange {
-    fn complete(self: Box<Self>, theirs: &[u8]) -> Result<SharedSecret, Error> {
-        let refused = || Error::from(PeerMisbehaved::InvalidKeyShare);
+impl ActiveKeyExchange for KeyExchange {
+    fn complete(self: Box<Self>, peer_share: &[u8]) -> Result<SharedSecret, Error> {
+        let invalid_share = || Error::from(PeerMisbehaved::InvalidKeyShare);
         // TLS allows only the uncompressed form of a point (RFC 8446, section 4.2.8.2).
-        if theirs.first() != Some(&4) {
-            return Err(refused());
+        if peer_share.first() != Some(&4) {
+            return Err(invalid_share());
         }
 
-        let peer_key = PublicKey::from_sec1_bytes(theirs).map_err(|_| refused())?;
+        let peer_key = PublicKey::from_sec1_bytes(peer_share).map_err(|_| invalid_share())?;
         let shared = self.secret.diffie_hellman(&peer_key);
         Ok(SharedSecret::from(shared.raw_secret_bytes().as_slice()))
     }
 
     fn pub_key(&self) -> &[u8] {
-        self.share.as_bytes()
+        self.public_key.as_bytes()
     }
 
     fn ffdhe_group(&self) -> Option<FfdheGroup<'static>> {
@@ -75,32 +75,32 @@ mod tests {
     use super::*;
 
     #[test]
-    fn both_sides_come_to_the_same_secret() {
-        let (ours, theirs) = (Secp521r1.start().expect("a key"), Secp521r1.start().expect("a key"));
-        let (our_share, their_share) = (ours.pub_key().to_vec(), theirs.pub_key().to_vec());
-        assert_eq!((our_share.len(), our_share[0]), (133, 4));
-        let one = ours.complete(&their_share).expect("a secret");
-        let other = theirs.complete(&our_share).expect("a secret");
-        assert_eq!(one.secret_bytes(), other.secret_bytes());
-        assert_eq!(one.secret_bytes().len(), 66);
+    fn key_exchange_derives_same_secret_on_both_sides() {
+        let (client, server) = (Secp521r1.start().expect("a key"), Secp521r1.start().expect("a key"));
+        let (client_share, server_share) = (client.pub_key().to_vec(), server.pub_key().to_vec());
+        assert_eq!((client_share.len(), client_share[0]), (133, 4));
+        let client_secret = client.complete(&server_share).expect("a secret");
+        let server_secret = server.complete(&client_share).expect("a secret");
+        assert_eq!(client_secret.secret_bytes(), server_secret.secret_bytes());
+        assert_eq!(client_secret.secret_bytes().len(), 66);
     }
 
     #[test]
-    fn what_is_no_point_of_the_curve_is_refused() {
-        let good = Secp521r1.start().expect("a key").pub_key().to_vec();
-        let mut compressed = good[..67].to_vec();
-        compressed[0] = 2 + (good[132] & 1);
-        let mut elsewhere = good.clone();
-        elsewhere[132] ^= 1;
+    fn invalid_key_shares_are_rejected() {
+        let valid = Secp521r1.start().expect("a key").pub_key().to_vec();
+        let mut compressed = valid[..67].to_vec();
+        compressed[0] = 2 + (valid[132] & 1);
+        let mut off_curve = valid.clone();
+        off_curve[132] ^= 1;
         let infinity = vec![0];
-        for bad in [compressed, elsewhere, infinity, Vec::new(), good[..132].to_vec()] {
-            assert!(Secp521r1.start().expect("a key").complete(&bad).is_err(), "{bad:?}");
+        for share in [compressed, off_curve, infinity, Vec::new(), valid[..132].to_vec()] {
+            assert!(Secp521r1.start().expect("a key").complete(&share).is_err(), "{share:?}");
         }
     }
 
     #[test]
-    fn it_comes_last() {
-        let names: Vec<_> = all().iter().map(|group| group.name()).collect();
+    fn secp521r1_is_offered_last() {
+        let names: Vec<_> = supported().iter().map(|group| group.name()).collect();
         assert_eq!(names.last(), Some(&NamedGroup::secp521r1));
         assert_eq!(names.first(), Some(&NamedGroup::X25519));
     }

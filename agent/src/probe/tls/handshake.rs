@@ -1,10 +1,10 @@
 //! A single TLS handshake, over TCP or QUIC.
 
 use super::alert;
-use super::clients::Common;
+use super::clients::SharedConfig;
 use super::facts;
 use super::verifier::Verifier;
-use super::witness::{Asked, Witness};
+use super::witness::{RecordingCertResolver, HandshakeRecorder};
 use crate::probe::failure::Failure;
 use hyperverge_protocol::outcome::TlsFacts;
 use rustls::client::ClientConfig;
@@ -25,28 +25,28 @@ use tokio_rustls::client::TlsStream;
 #[derive(Debug)]
 pub struct Handshake {
     config: Arc<ClientConfig>,
-    name: ServerName<'static>,
-    witness: Arc<Witness>,
+    server_name: ServerName<'static>,
+    recorder: Arc<HandshakeRecorder>,
 }
 
 /// A TLS stream whose peer has been verified.
 #[derive(Debug)]
-pub struct Secured<S> {
+pub struct VerifiedStream<S> {
     pub stream: TlsStream<S>,
     /// Whether the server requested a client certificate. In TLS 1.3, the server accepts or rejects
     /// that certificate only after the handshake.
-    pub asked: bool,
+    pub client_cert_requested: bool,
 }
 
 impl Handshake {
-    pub(super) fn new(common: &Common, name: ServerName<'static>) -> Self {
-        let witness = Arc::new(Witness::default());
-        let mut config = common.config.clone();
-        let verifier = Verifier::new(&common.rules, &witness);
+    pub(super) fn new(shared: &SharedConfig, server_name: ServerName<'static>) -> Self {
+        let recorder = Arc::new(HandshakeRecorder::default());
+        let mut config = shared.config.clone();
+        let verifier = Verifier::new(&shared.policy, &recorder);
         config.dangerous().set_certificate_verifier(Arc::new(verifier));
-        let asked = Asked::new(&config.client_auth_cert_resolver, &witness);
-        config.client_auth_cert_resolver = Arc::new(asked);
-        Self { config: Arc::new(config), name, witness }
+        let cert_resolver = RecordingCertResolver::new(&config.client_auth_cert_resolver, &recorder);
+        config.client_auth_cert_resolver = Arc::new(cert_resolver);
+        Self { config: Arc::new(config), server_name, recorder }
     }
 
     /// Returns the client configuration, which must be used only for this handshake.
@@ -55,17 +55,17 @@ impl Handshake {
     }
 
     /// Returns the name used for SNI and certificate verification.
-    pub fn name(&self) -> &ServerName<'static> {
-        &self.name
+    pub fn server_name(&self) -> &ServerName<'static> {
+        &self.server_name
     }
 
     /// Returns `true` if the server requested a client certificate.
-    pub fn asked(&self) -> bool {
-        self.witness.asked()
+    pub fn client_cert_requested(&self) -> bool {
+        self.recorder.client_cert_requested()
     }
 
     /// Returns `true` if the client offers any ALPN protocols.
-    pub fn offers_protocols(&self) -> bool {
+    pub fn offers_alpn(&self) -> bool {
         !self.config.alpn_protocols.is_empty()
     }
 
@@ -73,54 +73,54 @@ impl Handshake {
     /// no client certificate is sent.
     ///
     /// The caller must check [`Self::take_rejection`] before sending any data.
-    pub fn defer_refusal(&self) {
-        self.witness.defer_refusal();
+    pub fn defer_rejection(&self) {
+        self.recorder.defer_rejection();
     }
 
     /// Returns a failure if the server's certificate was rejected.
-    pub fn refusal(&self, shown: &str) -> Option<Failure> {
-        self.witness.take_refusal().map(|refusal| refusal.failure(shown))
+    pub fn take_rejection(&self, display_name: &str) -> Option<Failure> {
+        self.recorder.take_rejection().map(|rejection| rejection.to_failure(display_name))
     }
 
     /// Performs the handshake over `stream`.
-    pub async fn over<S>(&self, stream: S) -> io::Result<TlsStream<S>>
+    pub async fn connect<S>(&self, stream: S) -> io::Result<TlsStream<S>>
     where
         S: AsyncRead + AsyncWrite + Unpin,
     {
-        TlsConnector::from(Arc::clone(&self.config)).connect(self.name.clone(), stream).await
+        TlsConnector::from(Arc::clone(&self.config)).connect(self.server_name.clone(), stream).await
     }
 
     /// Takes the certificate details, adding the TLS version and cipher if the handshake succeeded.
-    pub fn facts<S>(&self, stream: Option<&TlsStream<S>>) -> Option<TlsFacts> {
-        let mut facts = self.witness.take_facts()?;
+    pub fn take_facts<S>(&self, stream: Option<&TlsStream<S>>) -> Option<TlsFacts> {
+        let mut facts = self.recorder.take_facts()?;
         if let Some(stream) = stream {
-            facts::negotiated(&mut facts, stream.get_ref().1);
+            facts::record_negotiated(&mut facts, stream.get_ref().1);
         }
         Some(facts)
     }
 
     /// Takes the certificate details of a QUIC handshake. QUIC always uses TLS 1.3 and doesn't
     /// report its cipher.
-    pub fn facts_in_quic(&self) -> Option<TlsFacts> {
-        let facts = self.witness.take_facts()?;
+    pub fn take_quic_facts(&self) -> Option<TlsFacts> {
+        let facts = self.recorder.take_facts()?;
         Some(TlsFacts { version: "1.3".to_owned(), ..facts })
     }
 
     /// Converts a handshake error to a check failure. A rejected certificate takes precedence over
     /// the connection error that follows it.
-    pub fn failure(&self, shown: &str, error: &io::Error) -> Failure {
-        if let Some(refusal) = self.refusal(shown) {
-            return refusal;
+    pub fn classify_error(&self, display_name: &str, error: &io::Error) -> Failure {
+        if let Some(rejection) = self.take_rejection(display_name) {
+            return rejection;
         }
-        alert::judge_handshake(shown, error, &self.witness, &self.config.alpn_protocols)
+        alert::classify_handshake_error(display_name, error, &self.recorder, &self.config.alpn_protocols)
     }
 
     /// Converts a failed QUIC handshake to a check failure. QUIC encodes a TLS `alert` as error
     /// code 0x100 plus the alert number (RFC 9001, section 4.8).
-    pub fn failure_in_quic(&self, shown: &str, alert: Option<u8>) -> Failure {
-        if let Some(refusal) = self.refusal(shown) {
-            return refusal;
+    pub fn classify_quic_error(&self, display_name: &str, alert: Option<u8>) -> Failure {
+        if let Some(rejection) = self.take_rejection(display_name) {
+            return rejection;
         }
-        alert::judge_alert(shown, alert, &self.witness, &self.config.alpn_protocols)
+        alert::classify_quic_alert(display_name, alert, &self.recorder, &self.config.alpn_protocols)
     }
 }

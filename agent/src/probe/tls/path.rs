@@ -16,69 +16,69 @@ use webpki::{Cert, EndEntityCert, Error, KeyUsage};
 
 /// A certification path, as indices into the intermediates sent by the server. It excludes the
 /// leaf, the trust anchor and anything beyond the anchor.
-pub(super) type Path = Vec<usize>;
+pub(super) type CertPath = Vec<usize>;
 
 /// The inputs needed to build and verify a certification path.
 #[derive(Debug, Clone, Copy)]
-pub(super) struct Search<'a> {
+pub(super) struct PathBuilder<'a> {
     pub(super) roots: &'a [TrustAnchor<'a>],
     pub(super) intermediates: &'a [CertificateDer<'a>],
     pub(super) now: UnixTime,
     pub(super) algorithms: &'a [&'a dyn SignatureVerificationAlgorithm],
 }
 
-impl Search<'_> {
+impl PathBuilder<'_> {
     /// Verifies `leaf` using webpki's standard rules.
-    pub(super) fn verify(&self, leaf: &EndEntityCert<'_>) -> Result<Path, Error> {
-        let server = KeyUsage::server_auth();
+    pub(super) fn verify(&self, leaf: &EndEntityCert<'_>) -> Result<CertPath, Error> {
+        let usage = KeyUsage::server_auth();
         let path = leaf.verify_for_usage(
             self.algorithms,
             self.roots,
             self.intermediates,
             self.now,
-            server,
+            usage,
             None,
             None,
         )?;
-        let place = |used: &Cert<'_>| self.intermediates.iter().position(|one| *one == used.der());
-        Ok(path.intermediate_certificates().filter_map(place).collect())
+        let index_of = |cert: &Cert<'_>| self.intermediates.iter().position(|der| *der == cert.der());
+        Ok(path.intermediate_certificates().filter_map(index_of).collect())
     }
 
     /// Verifies a `leaf` that has the CA flag set.
     ///
     /// webpki is given a copy with the flag cleared, while the signature is checked against the
     /// original.
-    pub(super) fn verify_authority(&self, leaf: &CertificateDer<'_>) -> Result<Path, Error> {
-        let copy = certificate::without_authority(leaf).ok_or(Error::CaUsedAsEndEntity)?;
-        let (shown, signed) = (certificate::signed_part(&copy), certificate::signed_part(leaf));
-        let (shown, signed) = shown.zip(signed).ok_or(Error::CaUsedAsEndEntity)?;
-        let instead: Vec<Instead<'_>> = self
+    pub(super) fn verify_ca_as_leaf(&self, leaf: &CertificateDer<'_>) -> Result<CertPath, Error> {
+        let copy = certificate::clear_ca_flag(leaf).ok_or(Error::CaUsedAsEndEntity)?;
+        let (modified, original) = (certificate::tbs_bytes(&copy), certificate::tbs_bytes(leaf));
+        let (modified, original) = modified.zip(original).ok_or(Error::CaUsedAsEndEntity)?;
+        let verifiers: Vec<SubstitutingVerifier<'_>> = self
             .algorithms
             .iter()
-            .map(|inner| Instead { inner: *inner, shown: &shown, signed: &signed })
+            .map(|inner| SubstitutingVerifier { inner: *inner, modified: &modified, original: &original })
             .collect();
         let algorithms: Vec<&dyn SignatureVerificationAlgorithm> =
-            instead.iter().map(|one| one as &dyn SignatureVerificationAlgorithm).collect();
-        Search { algorithms: &algorithms, ..*self }.verify(&EndEntityCert::try_from(&copy)?)
+            verifiers.iter().map(|verifier| verifier as &dyn SignatureVerificationAlgorithm).collect();
+        PathBuilder { algorithms: &algorithms, ..*self }.verify(&EndEntityCert::try_from(&copy)?)
     }
 }
 
 /// Verifies a signature over `original` whenever webpki asks to verify one over `modified`.
 #[derive(Debug)]
-struct Instead<'a> {
+struct SubstitutingVerifier<'a> {
     inner: &'a dyn SignatureVerificationAlgorithm,
-    shown: &'a [u8],
-    signed: &'a [u8],
+    modified: &'a [u8],
+    original: &'a [u8],
 }
 
-impl SignatureVerificationAlgorithm for Instead<'_> {
+impl SignatureVerificationAlgorithm for SubstitutingVerifier<'_> {
     fn verify_signature(
         &self,
         public_key: &[u8],
         message: &[u8],
         signature: &[u8],
     ) -> Result<(), InvalidSignature> {
-        let message = if message == self.shown { self.signed } else { message };
+        let message = if message == self.modified { self.original } else { message };
         self.inner.verify_signature(public_key, message, signature)
     }
 
@@ -92,7 +92,7 @@ impl SignatureVerificationAlgorithm for Instead<'_> {
 }
 
 /// Converts a webpki error to a rustls error, which determines the alert sent to the server.
-pub(super) fn told(error: Error) -> E {
+pub(super) fn to_rustls_error(error: Error) -> E {
     match error {
         Error::BadDer | Error::BadDerTime | Error::TrailingData(_) => E::BadEncoding,
         Error::CertNotValidYet { time, not_before } => E::NotValidYetContext { time, not_before },
@@ -103,16 +103,16 @@ pub(super) fn told(error: Error) -> E {
             E::NotValidForNameContext { expected: names.expected, presented: names.presented }
         }
         Error::InvalidSignatureForPublicKey => E::BadSignature,
-        Error::UnsupportedSignatureAlgorithmContext(of) => {
+        Error::UnsupportedSignatureAlgorithmContext(context) => {
             E::UnsupportedSignatureAlgorithmContext {
-                signature_algorithm_id: of.signature_algorithm_id,
-                supported_algorithms: of.supported_algorithms,
+                signature_algorithm_id: context.signature_algorithm_id,
+                supported_algorithms: context.supported_algorithms,
             }
         }
-        Error::UnsupportedSignatureAlgorithmForPublicKeyContext(of) => {
+        Error::UnsupportedSignatureAlgorithmForPublicKeyContext(context) => {
             E::UnsupportedSignatureAlgorithmForPublicKeyContext {
-                signature_algorithm_id: of.signature_algorithm_id,
-                public_key_algorithm_id: of.public_key_algorithm_id,
+                signature_algorithm_id: context.signature_algorithm_id,
+                public_key_algorithm_id: context.public_key_algorithm_id,
             }
         }
         Error::RequiredEkuNotFoundContext(_) | Error::EmptyEkuExtension => E::InvalidPurpose,

@@ -12,7 +12,7 @@ use rustls_pki_types::{CertificateDer, SubjectPublicKeyInfoDer};
 use webpki::RawPublicKeyEntity;
 
 /// Returns `true` if `error` means that webpki couldn't parse the certificate.
-pub(super) fn is_unreadable(error: &Error) -> bool {
+pub(super) fn is_parse_error(error: &Error) -> bool {
     use CertificateError as E;
     matches!(error, Error::InvalidCertificate(E::BadEncoding | E::Other(_)))
 }
@@ -23,11 +23,11 @@ pub(super) fn verify_tls12_signature(
     dss: &DigitallySignedStruct,
     algorithms: &WebPkiSupportedAlgorithms,
 ) -> Result<HandshakeSignatureValid, Error> {
-    let key = key(leaf)?;
+    let key = extract_public_key(leaf)?;
     let key = RawPublicKeyEntity::try_from(&key).map_err(|_| CertificateError::BadEncoding)?;
     // A TLS 1.2 scheme doesn't fix the curve, so try its algorithms until one matches the key.
-    let fitting = algorithms.mapping.iter().filter(|(scheme, _)| *scheme == dss.scheme);
-    for algorithm in fitting.flat_map(|(_, algorithms)| *algorithms) {
+    let candidates = algorithms.mapping.iter().filter(|(scheme, _)| *scheme == dss.scheme);
+    for algorithm in candidates.flat_map(|(_, algorithms)| *algorithms) {
         match key.verify_signature(*algorithm, message, dss.signature()) {
             Err(webpki::Error::UnsupportedSignatureAlgorithmForPublicKeyContext(_)) => {}
             Err(_) => return Err(CertificateError::BadSignature.into()),
@@ -43,10 +43,10 @@ pub(super) fn verify_tls13_signature(
     dss: &DigitallySignedStruct,
     algorithms: &WebPkiSupportedAlgorithms,
 ) -> Result<HandshakeSignatureValid, Error> {
-    verify_tls13_signature_with_raw_key(message, &key(leaf)?, dss, algorithms)
+    verify_tls13_signature_with_raw_key(message, &extract_public_key(leaf)?, dss, algorithms)
 }
 
-fn key(leaf: &CertificateDer<'_>) -> Result<SubjectPublicKeyInfoDer<'static>, CertificateError> {
+fn extract_public_key(leaf: &CertificateDer<'_>) -> Result<SubjectPublicKeyInfoDer<'static>, CertificateError> {
     let parsed = certificate::parse(leaf).ok_or(CertificateError::BadEncoding)?;
     Ok(SubjectPublicKeyInfoDer::from(parsed.public_key().raw.to_vec()))
 }

@@ -3,7 +3,7 @@
 //! Servers send the same certificates in every handshake. Chains are verified every time, but their
 //! details are only extracted again if their bytes change.
 
-use super::facts::Sent;
+use super::facts::ChainInfo;
 use crate::probe::limits;
 use hyperverge_protocol::outcome::TlsFacts;
 use rustls_pki_types::CertificateDer;
@@ -12,28 +12,28 @@ use std::sync::{Mutex, PoisonError};
 
 /// A direct-mapped cache of parsed chains, indexed by the last bytes of the leaf's signature.
 /// Chains that map to the same slot evict each other.
-pub(super) struct Recent(Mutex<Vec<Option<Known>>>);
+pub(super) struct ChainCache(Mutex<Vec<Option<CacheEntry>>>);
 
-struct Known {
+struct CacheEntry {
     /// The concatenated DER of the leaf and intermediate certificates.
     bytes: Box<[u8]>,
     lengths: Box<[usize]>,
-    sent: Sent,
+    info: ChainInfo,
 }
 
-impl Default for Recent {
+impl Default for ChainCache {
     fn default() -> Self {
-        Self(Mutex::new((0..limits::TLS_CHAINS).map(|_| None).collect()))
+        Self(Mutex::new((0..limits::MAX_CACHED_CHAINS).map(|_| None).collect()))
     }
 }
 
-impl fmt::Debug for Recent {
+impl fmt::Debug for ChainCache {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         f.debug_struct("Recent").finish_non_exhaustive()
     }
 }
 
-impl Recent {
+impl ChainCache {
     /// A cached equivalent of [`ChainInfo::parse`] followed by [`ChainInfo::facts`].
     pub(super) fn facts(
         &self,
@@ -42,46 +42,46 @@ impl Recent {
         path: Option<&[usize]>,
     ) -> Option<TlsFacts> {
         // Ignore poisoning, because nothing panics while holding this lock.
-        let mut known = self.0.lock().unwrap_or_else(PoisonError::into_inner);
-        let end = leaf.last_chunk::<8>().map_or(0, |end| u64::from_le_bytes(*end));
-        let place = usize::try_from(end % limits::TLS_CHAINS as u64).unwrap_or(0);
-        let place = known.get_mut(place)?;
-        if let Some(known) = place.as_ref().filter(|known| known.is(leaf, intermediates)) {
-            return Some(known.sent.facts(path));
+        let mut entries = self.0.lock().unwrap_or_else(PoisonError::into_inner);
+        let tail = leaf.last_chunk::<8>().map_or(0, |tail| u64::from_le_bytes(*tail));
+        let index = usize::try_from(tail % limits::MAX_CACHED_CHAINS as u64).unwrap_or(0);
+        let slot = entries.get_mut(index)?;
+        if let Some(entry) = slot.as_ref().filter(|entry| entry.matches(leaf, intermediates)) {
+            return Some(entry.info.facts(path));
         }
 
-        let sent = Sent::read(leaf, intermediates)?;
-        let facts = sent.facts(path);
-        *place = Known::new(leaf, intermediates, sent);
+        let info = ChainInfo::parse(leaf, intermediates)?;
+        let facts = info.facts(path);
+        *slot = CacheEntry::new(leaf, intermediates, info);
         Some(facts)
     }
 }
 
-impl Known {
+impl CacheEntry {
     /// Creates an entry, or returns `None` if the chain is too large to cache.
     fn new(
         leaf: &CertificateDer<'_>,
         intermediates: &[CertificateDer<'_>],
-        sent: Sent,
+        info: ChainInfo,
     ) -> Option<Self> {
-        let all = || std::iter::once(leaf).chain(intermediates);
-        let lengths: Box<[usize]> = all().map(|one| one.len()).collect();
-        if lengths.iter().sum::<usize>() > limits::TLS_CHAIN_BYTES {
+        let certificates = || std::iter::once(leaf).chain(intermediates);
+        let lengths: Box<[usize]> = certificates().map(|cert| cert.len()).collect();
+        if lengths.iter().sum::<usize>() > limits::MAX_CACHED_CHAIN_BYTES {
             return None;
         }
-        let bytes = all().flat_map(|one| one.iter().copied()).collect();
-        Some(Self { bytes, lengths, sent })
+        let bytes = certificates().flat_map(|cert| cert.iter().copied()).collect();
+        Some(Self { bytes, lengths, info })
     }
 
-    fn is(&self, leaf: &CertificateDer<'_>, intermediates: &[CertificateDer<'_>]) -> bool {
+    fn matches(&self, leaf: &CertificateDer<'_>, intermediates: &[CertificateDer<'_>]) -> bool {
         if self.lengths.len() != 1 + intermediates.len() {
             return false;
         }
         let mut rest = &self.bytes[..];
-        std::iter::once(leaf).chain(intermediates).zip(&self.lengths).all(|(one, length)| {
-            let Some((here, beyond)) = rest.split_at_checked(*length) else { return false };
-            rest = beyond;
-            here == one.as_ref()
+        std::iter::once(leaf).chain(intermediates).zip(&self.lengths).all(|(cert, length)| {
+            let Some((cached, tail)) = rest.split_at_checked(*length) else { return false };
+            rest = tail;
+            cached == cert.as_ref()
         })
     }
 }
@@ -91,24 +91,24 @@ mod tests {
     use super::*;
 
     fn certificate(name: &str) -> CertificateDer<'static> {
-        let made = rcgen::generate_simple_self_signed(vec![name.to_owned()]).expect("made");
-        made.cert.der().clone()
+        let generated = rcgen::generate_simple_self_signed(vec![name.to_owned()]).expect("made");
+        generated.cert.der().clone()
     }
 
     #[test]
-    fn what_is_remembered_is_what_would_be_read() {
-        let recent = Recent::default();
+    fn cached_details_match_freshly_parsed_details() {
+        let cache = ChainCache::default();
         let certificates: Vec<_> =
             ["a.test", "b.test", "c.test"].map(certificate).into_iter().collect();
         // Make several passes, combining each leaf with different intermediates.
         for _ in 0..3 {
             for leaf in &certificates {
-                for others in [&certificates[..], &certificates[1..], &[]] {
-                    let sent = Sent::read(leaf, others).expect("certificates");
+                for intermediates in [&certificates[..], &certificates[1..], &[]] {
+                    let info = ChainInfo::parse(leaf, intermediates).expect("certificates");
                     for path in [None, Some(&[][..]), Some(&[0]), Some(&[1, 0])] {
-                        let expected = Some(sent.facts(path));
-                        assert_eq!(recent.facts(leaf, others, path), expected);
-                        assert_eq!(recent.facts(leaf, others, path), expected);
+                        let expected = Some(info.facts(path));
+                        assert_eq!(cache.facts(leaf, intermediates, path), expected);
+                        assert_eq!(cache.facts(leaf, intermediates, path), expected);
                     }
                 }
             }
@@ -116,37 +116,37 @@ mod tests {
     }
 
     #[test]
-    fn a_chain_is_known_by_every_byte_of_it() {
+    fn cache_entry_matches_only_identical_chain() {
         let (leaf, other) = (certificate("a.test"), certificate("b.test"));
-        let sent = Sent::read(&leaf, &[]).expect("certificates");
+        let info = ChainInfo::parse(&leaf, &[]).expect("certificates");
         let chain = [leaf.clone(), other.clone()];
-        let known = Known::new(&leaf, &chain, sent.clone()).expect("small enough");
-        assert!(known.is(&leaf, &chain));
-        assert!(!known.is(&leaf, &chain[..1]));
-        assert!(!known.is(&leaf, &[other.clone(), leaf.clone()]));
+        let entry = CacheEntry::new(&leaf, &chain, info.clone()).expect("small enough");
+        assert!(entry.matches(&leaf, &chain));
+        assert!(!entry.matches(&leaf, &chain[..1]));
+        assert!(!entry.matches(&leaf, &[other.clone(), leaf.clone()]));
 
-        for at in 0..other.len() {
+        for offset in 0..other.len() {
             let mut bytes = other.to_vec();
-            bytes[at] ^= 1;
-            assert!(!known.is(&leaf, &[leaf.clone(), bytes.into()]), "{at}");
+            bytes[offset] ^= 1;
+            assert!(!entry.matches(&leaf, &[leaf.clone(), bytes.into()]), "{offset}");
         }
 
         // The same bytes with different certificate boundaries must not match.
         let (head, tail) = other.split_at(10);
         let (head, tail) = (CertificateDer::from(head), CertificateDer::from(tail));
-        let known =
-            Known::new(&leaf, std::slice::from_ref(&other), sent.clone()).expect("small enough");
-        assert!(!known.is(&leaf, &[head, tail]));
+        let entry =
+            CacheEntry::new(&leaf, std::slice::from_ref(&other), info.clone()).expect("small enough");
+        assert!(!entry.matches(&leaf, &[head, tail]));
 
-        let endless = vec![leaf.clone(); limits::TLS_CHAIN_BYTES / leaf.len() + 1];
-        assert!(Known::new(&leaf, &endless, sent).is_none());
+        let oversized_chain = vec![leaf.clone(); limits::MAX_CACHED_CHAIN_BYTES / leaf.len() + 1];
+        assert!(CacheEntry::new(&leaf, &oversized_chain, info).is_none());
     }
 
     #[test]
-    fn what_cannot_be_read_is_not_remembered() {
-        let recent = Recent::default();
+    fn malformed_certificate_is_not_cached() {
+        let cache = ChainCache::default();
         for bytes in [&b""[..], b"\x30", &[0x30; 64]] {
-            assert_eq!(recent.facts(&CertificateDer::from(bytes), &[], None), None);
+            assert_eq!(cache.facts(&CertificateDer::from(bytes), &[], None), None);
         }
     }
 }

@@ -1,7 +1,7 @@
 //! Explains why a certificate was rejected. Each failure reason corresponds to an action that an
 //! operator can take.
 
-use super::certificate::{self, weakness};
+use super::certificate::{self, describe_weakness};
 use crate::probe::failure::Failure;
 use crate::probe::limits;
 use hyperverge_protocol::outcome::Reason;
@@ -11,54 +11,54 @@ use webpki::{EndEntityCert, Error as W};
 use x509_parser::certificate::X509Certificate;
 
 /// Advice appended to failure messages about an untrusted CA.
-const TO_TRUST: &str = "; to trust it, set tls.ca or add it to the agent's host";
+const TRUST_HINT: &str = "; to trust it, set tls.ca or add it to the agent's host";
 
 /// The reason a certificate was rejected. `description` completes the sentence "the certificate of
 /// `<host>` …".
 #[derive(Debug, Clone, PartialEq, Eq)]
-pub(super) struct Refusal {
-    verdict: Verdict,
-    says: String,
+pub(super) struct CertRejection {
+    kind: RejectionKind,
+    description: String,
 }
 
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
-enum Verdict {
-    Target(Reason),
+enum RejectionKind {
+    TargetFailure(Reason),
     /// The agent doesn't support the signature algorithm, which may be legitimate for a private CA.
-    Unknown,
+    UnsupportedAlgorithm,
 }
 
-impl Refusal {
-    fn target(reason: Reason, says: impl Into<String>) -> Self {
-        Self { verdict: Verdict::Target(reason), says: says.into() }
+impl CertRejection {
+    fn new(reason: Reason, description: impl Into<String>) -> Self {
+        Self { kind: RejectionKind::TargetFailure(reason), description: description.into() }
     }
 
     /// Creates the rejection for an unsupported signature algorithm.
     ///
     /// The agent supports every algorithm that public CAs use, so this is a target failure unless
     /// the chain comes from a private CA.
-    fn unknown_algorithm(own_authority: bool) -> Self {
-        if !own_authority {
-            let says = "uses a signature algorithm that no public authority signs with";
-            return Self::target(Reason::TlsHandshake, says);
+    fn unsupported_algorithm(is_private_ca: bool) -> Self {
+        if !is_private_ca {
+            let description = "uses a signature algorithm that no public authority signs with";
+            return Self::new(Reason::TlsHandshake, description);
         }
-        let says = "uses a signature algorithm that this agent cannot verify";
-        Self { verdict: Verdict::Unknown, says: says.to_owned() }
+        let description = "uses a signature algorithm that this agent cannot verify";
+        Self { kind: RejectionKind::UnsupportedAlgorithm, description: description.to_owned() }
     }
 
     /// Creates the rejection for a leaf that matches none of the monitor's pins.
-    pub(super) fn of_pin() -> Self {
-        Self::target(Reason::TlsPin, "is none of those that the monitor pins")
+    pub(super) fn pin_mismatch() -> Self {
+        Self::new(Reason::TlsPin, "is none of those that the monitor pins")
     }
 
     /// Creates the rejection for an invalid handshake signature. `is_private_ca` indicates that a
     /// private CA signed the chain.
-    pub(super) fn of_signature(leaf: &CertificateDer<'_>, why: &E, own_authority: bool) -> Self {
-        let weak = certificate::parse(leaf).and_then(|leaf| weakness(&leaf, true));
-        match (weak, why) {
-            (Some(weak), _) => Self::target(Reason::TlsWeak, weak),
-            (None, why) if is_unsupported(why) => Self::unknown_algorithm(own_authority),
-            (None, _) => Self::target(
+    pub(super) fn from_signature_error(leaf: &CertificateDer<'_>, error: &E, is_private_ca: bool) -> Self {
+        let weak_key = certificate::parse(leaf).and_then(|leaf| describe_weakness(&leaf, true));
+        match (weak_key, error) {
+            (Some(description), _) => Self::new(Reason::TlsWeak, description),
+            (None, error) if is_unsupported_algorithm(error) => Self::unsupported_algorithm(is_private_ca),
+            (None, _) => Self::new(
                 Reason::TlsHandshake,
                 "does not belong to the key that the server signed the handshake with",
             ),
@@ -67,66 +67,66 @@ impl Refusal {
 
     /// Creates the rejection for a chain that failed verification. `is_private_ca` indicates that a
     /// private CA signed the chain.
-    pub(super) fn of_chain(
+    pub(super) fn from_chain_error(
         leaf: &CertificateDer<'_>,
         intermediates: &[CertificateDer<'_>],
-        why: &E,
+        error: &E,
         now: UnixTime,
-        own_authority: bool,
+        is_private_ca: bool,
     ) -> Self {
-        let chain = Chain::read(leaf, intermediates);
-        let now_s = i64::try_from(now.as_secs()).unwrap_or(i64::MAX);
-        match why {
+        let chain = Chain::parse(leaf, intermediates);
+        let now_secs = i64::try_from(now.as_secs()).unwrap_or(i64::MAX);
+        match error {
             E::Expired | E::ExpiredContext { .. } => {
-                let late = chain.beyond_leaf(|c| c.validity().not_after.timestamp() < now_s);
-                Self::target(Reason::TlsExpired, of_whom(late, "has expired"))
+                let issuer = chain.find_non_leaf_subject(|cert| cert.validity().not_after.timestamp() < now_secs);
+                Self::new(Reason::TlsExpired, describe_problem(issuer, "has expired"))
             }
             E::NotValidYet | E::NotValidYetContext { .. } => {
-                let early = chain.beyond_leaf(|c| c.validity().not_before.timestamp() > now_s);
-                Self::target(Reason::TlsNotYetValid, of_whom(early, "is not valid yet"))
+                let issuer = chain.find_non_leaf_subject(|cert| cert.validity().not_before.timestamp() > now_secs);
+                Self::new(Reason::TlsNotYetValid, describe_problem(issuer, "is not valid yet"))
             }
-            E::NotValidForName => Self::target(Reason::TlsWrongHost, "is for another host"),
+            E::NotValidForName => Self::new(Reason::TlsWrongHost, "is for another host"),
             E::NotValidForNameContext { presented, .. } => {
-                Self::target(Reason::TlsWrongHost, wrong_host(presented))
+                Self::new(Reason::TlsWrongHost, describe_name_mismatch(presented))
             }
-            E::Revoked => Self::target(Reason::TlsRevoked, "was revoked"),
-            E::UnknownIssuer => chain.end(),
+            E::Revoked => Self::new(Reason::TlsRevoked, "was revoked"),
+            E::UnknownIssuer => chain.explain_untrusted(),
             // webpki stopped at some other violation, but it is more useful to report that the
             // certificate is self-signed and untrusted.
-            E::Other(_) if chain.is_self_signed() => chain.end(),
-            why if is_unsupported(why) => {
-                chain.weak().unwrap_or_else(|| Self::unknown_algorithm(own_authority))
+            E::Other(_) if chain.is_self_signed() => chain.explain_untrusted(),
+            error if is_unsupported_algorithm(error) => {
+                chain.find_weakness().unwrap_or_else(|| Self::unsupported_algorithm(is_private_ca))
             }
             // Unless the chain is weak, a bad signature means that a CA has changed its key but
             // kept its name.
-            E::BadSignature => chain.weak().unwrap_or_else(|| {
-                Self::target(Reason::TlsUnknownIssuer, "is not signed by the authority it names")
+            E::BadSignature => chain.find_weakness().unwrap_or_else(|| {
+                Self::new(Reason::TlsUnknownIssuer, "is not signed by the authority it names")
             }),
             E::InvalidPurpose => {
-                let other = chain.beyond_leaf(certificate::is_for_no_server);
-                let says = "is not for servers, by its own extended key usage";
-                Self::target(Reason::TlsHandshake, of_whom(other, says))
+                let issuer = chain.find_non_leaf_subject(certificate::lacks_server_auth);
+                let description = "is not for servers, by its own extended key usage";
+                Self::new(Reason::TlsHandshake, describe_problem(issuer, description))
             }
-            E::BadEncoding => chain.broken(&W::BadDer),
-            E::UnhandledCriticalExtension => chain.broken(&W::UnsupportedCriticalExtension),
-            E::Other(why) => why.0.downcast_ref().map_or_else(unusable, |why| chain.broken(why)),
-            _ => unusable(),
+            E::BadEncoding => chain.explain_violation(&W::BadDer),
+            E::UnhandledCriticalExtension => chain.explain_violation(&W::UnsupportedCriticalExtension),
+            E::Other(inner) => inner.0.downcast_ref().map_or_else(generic_rejection, |inner| chain.explain_violation(inner)),
+            _ => generic_rejection(),
         }
     }
 
-    pub(super) fn failure(&self, shown: &str) -> Failure {
-        let message = format!("the certificate of {shown} {}", self.says);
-        match self.verdict {
-            Verdict::Target(reason) => Failure::target(reason, message),
-            Verdict::Unknown => Failure::unsupported(Reason::UnsupportedKind, message),
+    pub(super) fn to_failure(&self, display_name: &str) -> Failure {
+        let message = format!("the certificate of {display_name} {}", self.description);
+        match self.kind {
+            RejectionKind::TargetFailure(reason) => Failure::target(reason, message),
+            RejectionKind::UnsupportedAlgorithm => Failure::unsupported(Reason::UnsupportedKind, message),
         }
     }
 }
 
 /// Returns `true` if `error` indicates an unsupported signature algorithm.
-fn is_unsupported(why: &E) -> bool {
+fn is_unsupported_algorithm(error: &E) -> bool {
     matches!(
-        why,
+        error,
         E::UnsupportedSignatureAlgorithmContext { .. }
             | E::UnsupportedSignatureAlgorithmForPublicKeyContext { .. }
     )
@@ -136,14 +136,14 @@ fn is_unsupported(why: &E) -> bool {
 pub(super) struct Chain<'a>(Vec<X509Certificate<'a>>);
 
 impl<'a> Chain<'a> {
-    pub(super) fn read(
+    pub(super) fn parse(
         leaf: &'a CertificateDer<'_>,
         intermediates: &'a [CertificateDer<'_>],
     ) -> Self {
         let Some(leaf) = certificate::parse(leaf) else { return Self(Vec::new()) };
-        let mut rest: Vec<_> = intermediates
+        let mut candidates: Vec<_> = intermediates
             .iter()
-            .take(limits::CHAIN_CERTIFICATES)
+            .take(limits::MAX_CHAIN_CERTIFICATES)
             .filter_map(certificate::parse)
             .collect();
 
@@ -152,9 +152,9 @@ impl<'a> Chain<'a> {
         // unrelated ones.
         while let Some(last) = chain.last()
             && !certificate::is_self_signed(last)
-            && let Some(next) = issuer_of(last, &rest)
+            && let Some(index) = find_issuer(last, &candidates)
         {
-            chain.push(rest.swap_remove(next));
+            chain.push(candidates.swap_remove(index));
         }
         Self(chain)
     }
@@ -165,13 +165,13 @@ impl<'a> Chain<'a> {
     }
 
     pub(super) fn first_to_expire(&self) -> Option<&X509Certificate<'a>> {
-        self.0.iter().min_by_key(|one| certificate::expires_s(one))
+        self.0.iter().min_by_key(|cert| certificate::expiry_secs(cert))
     }
 
     /// Returns `true` if the last certificate's issuer is one of `ca_subjects`.
-    pub(super) fn leads_to(&self, authorities: &[Vec<u8>]) -> bool {
+    pub(super) fn is_issued_by_any(&self, ca_subjects: &[Vec<u8>]) -> bool {
         let issuer = self.0.last().map(|last| last.issuer().as_raw());
-        issuer.is_some_and(|issuer| authorities.iter().any(|name| name == issuer))
+        issuer.is_some_and(|issuer| ca_subjects.iter().any(|name| name == issuer))
     }
 
     fn is_self_signed(&self) -> bool {
@@ -180,42 +180,42 @@ impl<'a> Chain<'a> {
 
     /// Returns the subject of the first certificate that matches `predicate`, or `None` if that is
     /// the leaf or nothing matches.
-    fn beyond_leaf(&self, bad: impl Fn(&X509Certificate<'_>) -> bool) -> Option<String> {
-        let at = self.0.iter().position(bad).filter(|at| *at > 0)?;
-        Some(certificate::subject(&self.0[at]))
+    fn find_non_leaf_subject(&self, predicate: impl Fn(&X509Certificate<'_>) -> bool) -> Option<String> {
+        let index = self.0.iter().position(predicate).filter(|index| *index > 0)?;
+        Some(certificate::subject(&self.0[index]))
     }
 
     /// Explains a chain that doesn't end at a trusted CA.
-    fn end(&self) -> Refusal {
+    fn explain_untrusted(&self) -> CertRejection {
         let Some(last) = self.0.last() else {
-            return Refusal::target(Reason::TlsHandshake, "cannot be read");
+            return CertRejection::new(Reason::TlsHandshake, "cannot be read");
         };
         if !certificate::is_self_signed(last) {
-            let issuer = certificate::name(last.issuer());
+            let issuer = certificate::format_name(last.issuer());
             // A lone leaf almost always means that an intermediate is missing. A longer chain is
             // assumed to be complete, because servers don't send the root.
-            let (reason, whom) = match self.0.len() {
+            let (reason, detail) = match self.0.len() {
                 1 => (
                     Reason::TlsIncompleteChain,
                     "which the server did not send and the agent does not have",
                 ),
                 _ => (Reason::TlsUnknownIssuer, "an authority that is not trusted"),
             };
-            return Refusal::target(reason, format!("leads to {issuer:?}, {whom}{TO_TRUST}"));
+            return CertRejection::new(reason, format!("leads to {issuer:?}, {detail}{TRUST_HINT}"));
         }
 
         if self.0.len() == 1 {
-            return Refusal::target(Reason::TlsSelfSigned, format!("is self-signed{TO_TRUST}"));
+            return CertRejection::new(Reason::TlsSelfSigned, format!("is self-signed{TRUST_HINT}"));
         }
 
         let root = certificate::subject(last);
-        let says = format!("leads to {root:?}, a root that is not trusted{TO_TRUST}");
-        Refusal::target(Reason::TlsUnknownIssuer, says)
+        let description = format!("leads to {root:?}, a root that is not trusted{TRUST_HINT}");
+        CertRejection::new(Reason::TlsUnknownIssuer, description)
     }
 
     /// Explains a chain that violates one of webpki's rules.
-    fn broken(&self, why: &W) -> Refusal {
-        let says = match why {
+    fn explain_violation(&self, error: &W) -> CertRejection {
+        let description = match error {
             W::CertDistrusted => "depends on a key that nobody trusts any more",
             W::EndEntityUsedAsCa => "depends on a certificate that is no authority's",
             W::NameConstraintViolation => {
@@ -234,33 +234,33 @@ impl<'a> Chain<'a> {
             | W::MalformedExtensions
             | W::SignatureAlgorithmMismatch
             | W::UnsupportedCertVersion
-            | W::UnsupportedCriticalExtension => return self.unread(why),
-            _ => return unusable(),
+            | W::UnsupportedCriticalExtension => return self.explain_parse_error(error),
+            _ => return generic_rejection(),
         };
-        Refusal::target(Reason::TlsHandshake, says)
+        CertRejection::new(Reason::TlsHandshake, description)
     }
 
     /// Explains a chain containing a certificate that webpki can't parse.
-    fn unread(&self, why: &W) -> Refusal {
-        let unread = |c: &X509Certificate<'_>| {
-            EndEntityCert::try_from(&CertificateDer::from(c.as_raw())).err()
+    fn explain_parse_error(&self, error: &W) -> CertRejection {
+        let parse_error = |cert: &X509Certificate<'_>| {
+            EndEntityCert::try_from(&CertificateDer::from(cert.as_raw())).err()
         };
-        let found = self.0.iter().enumerate().find_map(|(at, c)| Some((at, c, unread(c)?)));
-        let badly = "is not written as certificates are (X.509)";
-        let Some((at, certificate, why)) = found else {
-            return match why {
+        let first_invalid = self.0.iter().enumerate().find_map(|(index, cert)| Some((index, cert, parse_error(cert)?)));
+        let malformed = "is not written as certificates are (X.509)";
+        let Some((index, certificate, error)) = first_invalid else {
+            return match error {
                 // The unparseable certificate isn't part of the chain, so the real cause is the
                 // missing issuer.
-                W::UnsupportedCertVersion | W::UnsupportedCriticalExtension => self.end(),
+                W::UnsupportedCertVersion | W::UnsupportedCriticalExtension => self.explain_untrusted(),
                 _ => {
-                    let says = format!("came with one that {badly}, or {badly} itself");
-                    Refusal::target(Reason::TlsHandshake, says)
+                    let description = format!("came with one that {malformed}, or {malformed} itself");
+                    CertRejection::new(Reason::TlsHandshake, description)
                 }
             };
         };
 
-        let (reason, says) = match why {
-            W::UnsupportedCertVersion if at == 0 => {
+        let (reason, description) = match error {
+            W::UnsupportedCertVersion if index == 0 => {
                 (Reason::TlsWrongHost, "is of X.509 version 1 or 2, which can name no host")
             }
             W::UnsupportedCertVersion => {
@@ -269,59 +269,59 @@ impl<'a> Chain<'a> {
             W::UnsupportedCriticalExtension => {
                 (Reason::TlsHandshake, "has a critical extension that this agent does not know")
             }
-            _ => (Reason::TlsHandshake, badly),
+            _ => (Reason::TlsHandshake, malformed),
         };
-        let other = (at > 0).then(|| certificate::subject(certificate));
-        Refusal::target(reason, of_whom(other, says))
+        let issuer = (index > 0).then(|| certificate::subject(certificate));
+        CertRejection::new(reason, describe_problem(issuer, description))
     }
 
     /// Returns a rejection if any certificate in the chain has a weak key or signature.
-    fn weak(&self) -> Option<Refusal> {
-        self.0.iter().enumerate().find_map(|(at, c)| {
-            let weak = weakness(c, certificate::is_self_signed(c))?;
-            let whose = (at > 0).then(|| certificate::subject(c));
-            Some(Refusal::target(Reason::TlsWeak, of_whom(whose, &weak)))
+    fn find_weakness(&self) -> Option<CertRejection> {
+        self.0.iter().enumerate().find_map(|(index, cert)| {
+            let description = describe_weakness(cert, certificate::is_self_signed(cert))?;
+            let issuer = (index > 0).then(|| certificate::subject(cert));
+            Some(CertRejection::new(Reason::TlsWeak, describe_problem(issuer, &description)))
         })
     }
 }
 
-fn unusable() -> Refusal {
-    Refusal::target(Reason::TlsHandshake, "is not usable")
+fn generic_rejection() -> CertRejection {
+    CertRejection::new(Reason::TlsHandshake, "is not usable")
 }
 
 /// Returns the index of the issuer of `child` in `candidates`.
 ///
 /// If several match, as with a cross-signed CA, the one that expires last is chosen because clients
 /// can use any of them.
-fn issuer_of(last: &X509Certificate<'_>, rest: &[X509Certificate<'_>]) -> Option<usize> {
-    let named =
-        |(_, c): &(usize, &X509Certificate<'_>)| c.subject().as_raw() == last.issuer().as_raw();
-    let named = rest.iter().enumerate().filter(named);
-    named.max_by_key(|(_, c)| certificate::expires_s(c)).map(|(at, _)| at)
+fn find_issuer(child: &X509Certificate<'_>, candidates: &[X509Certificate<'_>]) -> Option<usize> {
+    let is_issuer =
+        |(_, cert): &(usize, &X509Certificate<'_>)| cert.subject().as_raw() == child.issuer().as_raw();
+    let issuers = candidates.iter().enumerate().filter(is_issuer);
+    issuers.max_by_key(|(_, cert)| certificate::expiry_secs(cert)).map(|(index, _)| index)
 }
 
 /// Describes a `problem` with the leaf or, if `issuer` is given, with that certificate in its
 /// chain.
-fn of_whom(other: Option<String>, what: &str) -> String {
-    match other {
-        Some(other) => format!("depends on that of {other:?}, which {what}"),
-        None => what.to_owned(),
+fn describe_problem(issuer: Option<String>, problem: &str) -> String {
+    match issuer {
+        Some(issuer) => format!("depends on that of {issuer:?}, which {problem}"),
+        None => problem.to_owned(),
     }
 }
 
 /// Describes a hostname mismatch by listing the certificate's names, which rustls formats as
 /// `DnsName("a.test")`.
-fn wrong_host(presented: &[String]) -> String {
+fn describe_name_mismatch(presented: &[String]) -> String {
     let mut names = presented.iter().map(|name| match name.split_once("(\"") {
         Some((_, rest)) => rest.trim_end_matches("\")"),
         None => name.as_str(),
     });
-    let shown: Vec<String> =
-        names.by_ref().take(limits::NAMES_SHOWN).map(certificate::shown).collect();
-    match (shown.is_empty(), names.next()) {
+    let listed: Vec<String> =
+        names.by_ref().take(limits::MAX_DISPLAYED_NAMES).map(certificate::sanitise_name).collect();
+    match (listed.is_empty(), names.next()) {
         (true, _) => "names no host".to_owned(),
-        (false, None) => format!("is for another host: {}", shown.join(", ")),
-        (false, Some(_)) => format!("is for other hosts: {}, …", shown.join(", ")),
+        (false, None) => format!("is for another host: {}", listed.join(", ")),
+        (false, Some(_)) => format!("is for other hosts: {}, …", listed.join(", ")),
     }
 }
 
@@ -331,23 +331,23 @@ mod tests {
     use hyperverge_protocol::outcome::Outcome;
 
     #[test]
-    fn an_unknown_algorithm_is_excused_only_by_the_monitors_own_authority() {
-        let made = rcgen::generate_simple_self_signed(vec!["a.test".to_owned()]).expect("one");
-        let leaf = made.cert.der();
-        let why = E::UnsupportedSignatureAlgorithmContext {
+    fn unsupported_algorithm_fails_check_unless_ca_is_private() {
+        let generated = rcgen::generate_simple_self_signed(vec!["a.test".to_owned()]).expect("one");
+        let leaf = generated.cert.der();
+        let error = E::UnsupportedSignatureAlgorithmContext {
             signature_algorithm_id: Vec::new(),
             supported_algorithms: Vec::new(),
         };
         let now = UnixTime::since_unix_epoch(std::time::Duration::ZERO);
-        for (own_authority, outcome, reason) in [
+        for (is_private_ca, outcome, reason) in [
             (false, Outcome::Fail, Reason::TlsHandshake),
             (true, Outcome::Unsupported, Reason::UnsupportedKind),
         ] {
-            for refusal in [
-                Refusal::of_signature(leaf, &why, own_authority),
-                Refusal::of_chain(leaf, &[], &why, now, own_authority),
+            for rejection in [
+                CertRejection::from_signature_error(leaf, &error, is_private_ca),
+                CertRejection::from_chain_error(leaf, &[], &error, now, is_private_ca),
             ] {
-                let failure = refusal.failure("a.test");
+                let failure = rejection.to_failure("a.test");
                 assert_eq!((failure.outcome, failure.reason), (outcome, reason), "{failure:?}");
             }
         }

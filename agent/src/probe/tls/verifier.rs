@@ -3,11 +3,11 @@
 
 use super::certificate;
 use super::options::TlsOptionsError;
-use super::path::{self, Path, Search};
+use super::path::{self, CertPath, PathBuilder};
 use super::raw_key;
-use super::recent::Recent;
-use super::refusal::{Chain, Refusal};
-use super::witness::Witness;
+use super::recent::ChainCache;
+use super::refusal::{Chain, CertRejection};
+use super::witness::HandshakeRecorder;
 use hyperverge_trust::Roots;
 use rustls::client::danger::{HandshakeSignatureValid, ServerCertVerified, ServerCertVerifier};
 use rustls::crypto::{
@@ -21,54 +21,54 @@ use webpki::{EndEntityCert, Error as W};
 
 /// The set of certificates that a client trusts.
 #[derive(Debug)]
-pub(super) struct Trust {
+pub(super) struct TrustStore {
     /// The trusted roots, or `None` to accept any server that holds its certificate's private key.
     roots: Option<RootCertStore>,
     /// Certificates from the monitor's `tls` section. A server may present one of these as its
     /// leaf, for example if it is self-signed.
-    named: Vec<CertificateDer<'static>>,
+    configured_certs: Vec<CertificateDer<'static>>,
     /// DER-encoded subjects of the CAs that the host trusts in addition to the public roots.
-    authorities: Vec<Vec<u8>>,
+    private_ca_subjects: Vec<Vec<u8>>,
     algorithms: WebPkiSupportedAlgorithms,
 }
 
-impl Trust {
+impl TrustStore {
     /// Creates a store with the agent's default roots.
-    pub(super) fn of_agent(provider: &CryptoProvider, roots: &Roots) -> Self {
-        let authorities = roots.custom_roots().iter().filter_map(certificate::subject_der).collect();
-        Self { authorities, ..Self::of(provider, Some(roots.store().clone()), Vec::new()) }
+    pub(super) fn from_roots(provider: &CryptoProvider, roots: &Roots) -> Self {
+        let private_ca_subjects = roots.custom_roots().iter().filter_map(certificate::subject_der).collect();
+        Self { private_ca_subjects, ..Self::new(provider, Some(roots.store().clone()), Vec::new()) }
     }
 
     /// Creates a store that trusts only the certificates in `pem`.
-    pub(super) fn private(provider: &CryptoProvider, pem: &[u8]) -> Result<Self, TlsOptionsError> {
-        let named = hyperverge_trust::parse_certificates(pem).ok_or(TlsOptionsError::Ca)?;
+    pub(super) fn from_pem(provider: &CryptoProvider, pem: &[u8]) -> Result<Self, TlsOptionsError> {
+        let configured_certs = hyperverge_trust::parse_certificates(pem).ok_or(TlsOptionsError::InvalidCa)?;
         let mut roots = RootCertStore::empty();
-        for root in &named {
-            roots.add(root.clone()).map_err(|_| TlsOptionsError::Ca)?;
+        for root in &configured_certs {
+            roots.add(root.clone()).map_err(|_| TlsOptionsError::InvalidCa)?;
         }
-        Ok(Self::of(provider, Some(roots), named))
+        Ok(Self::new(provider, Some(roots), configured_certs))
     }
 
     /// Creates a store that accepts any certificate.
-    pub(super) fn anybody(provider: &CryptoProvider) -> Self {
-        Self::of(provider, None, Vec::new())
+    pub(super) fn accept_all(provider: &CryptoProvider) -> Self {
+        Self::new(provider, None, Vec::new())
     }
 
-    fn of(
+    fn new(
         provider: &CryptoProvider,
         roots: Option<RootCertStore>,
-        named: Vec<CertificateDer<'static>>,
+        configured_certs: Vec<CertificateDer<'static>>,
     ) -> Self {
         let algorithms = provider.signature_verification_algorithms;
-        Self { roots, named, authorities: Vec::new(), algorithms }
+        Self { roots, configured_certs, private_ca_subjects: Vec::new(), algorithms }
     }
 
     /// Returns `true` if the chain comes from a private CA, configured either on the monitor or on
     /// the host.
-    fn is_own(&self, leaf: &CertificateDer<'_>, intermediates: &[CertificateDer<'_>]) -> bool {
-        !self.named.is_empty()
-            || !self.authorities.is_empty()
-                && Chain::read(leaf, intermediates).leads_to(&self.authorities)
+    fn uses_private_ca(&self, leaf: &CertificateDer<'_>, intermediates: &[CertificateDer<'_>]) -> bool {
+        !self.configured_certs.is_empty()
+            || !self.private_ca_subjects.is_empty()
+                && Chain::parse(leaf, intermediates).is_issued_by_any(&self.private_ca_subjects)
     }
 
     /// Verifies the chain and returns its path to a trusted CA, or `None` if verification is
@@ -79,58 +79,58 @@ impl Trust {
         intermediates: &[CertificateDer<'_>],
         name: &ServerName<'_>,
         now: UnixTime,
-    ) -> Result<Option<Path>, E> {
+    ) -> Result<Option<CertPath>, E> {
         let Some(roots) = &self.roots else { return Ok(None) };
 
         // webpki rejects CA certificates as leaves, and most self-signed certificates have the CA
         // flag. So if the monitor explicitly trusts the leaf, accept it as long as it is currently
         // valid.
-        let is_named = || self.named.iter().any(|named| named == leaf);
+        let is_explicitly_trusted = || self.configured_certs.iter().any(|cert| cert == leaf);
         let parsed = match EndEntityCert::try_from(leaf) {
-            Err(W::UnsupportedCertVersion) if is_named() => {
-                certificate::verify_time(leaf, now)?;
+            Err(W::UnsupportedCertVersion) if is_explicitly_trusted() => {
+                certificate::verify_validity_period(leaf, now)?;
                 // The certificate is trusted, but its X.509 version has no way to specify a host
                 // name.
                 let (expected, presented) = (name.to_owned(), Vec::new());
                 return Err(E::NotValidForNameContext { expected, presented });
             }
-            Err(W::UnsupportedCriticalExtension) if is_named() => {
+            Err(W::UnsupportedCriticalExtension) if is_explicitly_trusted() => {
                 return Err(E::UnhandledCriticalExtension);
             }
-            parsed => parsed.map_err(path::told)?,
+            parsed => parsed.map_err(path::to_rustls_error)?,
         };
 
         let algorithms = self.algorithms.all;
-        let search = Search { roots: &roots.roots, intermediates, now, algorithms };
-        let path = match search.verify(&parsed) {
-            Err(_) if is_named() => {
-                certificate::verify_time(leaf, now)?;
-                Path::new()
+        let builder = PathBuilder { roots: &roots.roots, intermediates, now, algorithms };
+        let path = match builder.verify(&parsed) {
+            Err(_) if is_explicitly_trusted() => {
+                certificate::verify_validity_period(leaf, now)?;
+                CertPath::new()
             }
-            Err(W::CaUsedAsEndEntity) => search.verify_authority(leaf).map_err(path::told)?,
-            verified => verified.map_err(path::told)?,
+            Err(W::CaUsedAsEndEntity) => builder.verify_ca_as_leaf(leaf).map_err(path::to_rustls_error)?,
+            result => result.map_err(path::to_rustls_error)?,
         };
 
-        parsed.verify_is_valid_for_subject_name(name).map_err(path::told)?;
+        parsed.verify_is_valid_for_subject_name(name).map_err(path::to_rustls_error)?;
         Ok(Some(path))
     }
 }
 
 /// Certificate verification settings shared by monitors with equal TLS options.
 #[derive(Debug)]
-pub(super) struct Rules {
-    trust: Arc<Trust>,
+pub(super) struct VerificationPolicy {
+    trust: Arc<TrustStore>,
     /// SHA-256 fingerprints of the accepted leaf certificates. Empty if pinning is disabled.
     pins: Vec<[u8; 32]>,
-    recent: Arc<Recent>,
+    chain_cache: Arc<ChainCache>,
 }
 
-impl Rules {
-    pub(super) fn new(trust: Arc<Trust>, pins: Vec<[u8; 32]>, recent: &Arc<Recent>) -> Self {
-        Self { trust, pins, recent: Arc::clone(recent) }
+impl VerificationPolicy {
+    pub(super) fn new(trust: Arc<TrustStore>, pins: Vec<[u8; 32]>, chain_cache: &Arc<ChainCache>) -> Self {
+        Self { trust, pins, chain_cache: Arc::clone(chain_cache) }
     }
 
-    fn allows(&self, leaf: &CertificateDer<'_>) -> bool {
+    fn satisfies_pins(&self, leaf: &CertificateDer<'_>) -> bool {
         self.pins.is_empty() || self.pins.contains(&Sha256::digest(leaf).into())
     }
 }
@@ -138,33 +138,33 @@ impl Rules {
 /// The certificate verifier for a single handshake.
 #[derive(Debug)]
 pub(super) struct Verifier {
-    rules: Arc<Rules>,
-    witness: Arc<Witness>,
+    policy: Arc<VerificationPolicy>,
+    recorder: Arc<HandshakeRecorder>,
 }
 
 impl Verifier {
-    pub(super) fn new(rules: &Arc<Rules>, witness: &Arc<Witness>) -> Self {
-        Self { rules: Arc::clone(rules), witness: Arc::clone(witness) }
+    pub(super) fn new(policy: &Arc<VerificationPolicy>, recorder: &Arc<HandshakeRecorder>) -> Self {
+        Self { policy: Arc::clone(policy), recorder: Arc::clone(recorder) }
     }
 
-    fn refuse(&self, refusal: Refusal, why: E) -> Result<ServerCertVerified, Error> {
-        self.witness.refuse(refusal);
-        match self.witness.is_refusal_deferred() {
+    fn reject(&self, rejection: CertRejection, error: E) -> Result<ServerCertVerified, Error> {
+        self.recorder.record_rejection(rejection);
+        match self.recorder.is_rejection_deferred() {
             true => Ok(ServerCertVerified::assertion()),
-            false => Err(why.into()),
+            false => Err(error.into()),
         }
     }
 
     /// Records why a handshake signature was rejected, for example because the key is too short.
-    fn signature(
+    fn record_signature_result(
         &self,
         leaf: &CertificateDer<'_>,
-        verified: Result<HandshakeSignatureValid, Error>,
+        result: Result<HandshakeSignatureValid, Error>,
     ) -> Result<HandshakeSignatureValid, Error> {
-        verified.inspect_err(|error| {
-            if let Error::InvalidCertificate(why) = error {
-                let own = self.rules.trust.is_own(leaf, &[]);
-                self.witness.refuse(Refusal::of_signature(leaf, why, own));
+        result.inspect_err(|error| {
+            if let Error::InvalidCertificate(cert_error) = error {
+                let is_private_ca = self.policy.trust.uses_private_ca(leaf, &[]);
+                self.recorder.record_rejection(CertRejection::from_signature_error(leaf, cert_error, is_private_ca));
             }
         })
     }
@@ -179,16 +179,16 @@ impl ServerCertVerifier for Verifier {
         _ocsp_response: &[u8],
         now: UnixTime,
     ) -> Result<ServerCertVerified, Error> {
-        let verified = self.rules.trust.verify(leaf, intermediates, name, now);
-        let path = verified.as_ref().ok().and_then(Option::as_deref);
-        self.witness.certificate(self.rules.recent.facts(leaf, intermediates, path));
+        let result = self.policy.trust.verify(leaf, intermediates, name, now);
+        let path = result.as_ref().ok().and_then(Option::as_deref);
+        self.recorder.record_certificate(self.policy.chain_cache.facts(leaf, intermediates, path));
 
-        if let Err(why) = verified {
-            let own = self.rules.trust.is_own(leaf, intermediates);
-            return self.refuse(Refusal::of_chain(leaf, intermediates, &why, now, own), why);
+        if let Err(error) = result {
+            let is_private_ca = self.policy.trust.uses_private_ca(leaf, intermediates);
+            return self.reject(CertRejection::from_chain_error(leaf, intermediates, &error, now, is_private_ca), error);
         }
-        if !self.rules.allows(leaf) {
-            return self.refuse(Refusal::of_pin(), E::ApplicationVerificationFailure);
+        if !self.policy.satisfies_pins(leaf) {
+            return self.reject(CertRejection::pin_mismatch(), E::ApplicationVerificationFailure);
         }
         Ok(ServerCertVerified::assertion())
     }
@@ -199,14 +199,14 @@ impl ServerCertVerifier for Verifier {
         leaf: &CertificateDer<'_>,
         dss: &DigitallySignedStruct,
     ) -> Result<HandshakeSignatureValid, Error> {
-        let algorithms = &self.rules.trust.algorithms;
-        let verified = match verify_tls12_signature(message, leaf, dss, algorithms) {
-            Err(error) if raw_key::is_unreadable(&error) => {
+        let algorithms = &self.policy.trust.algorithms;
+        let result = match verify_tls12_signature(message, leaf, dss, algorithms) {
+            Err(error) if raw_key::is_parse_error(&error) => {
                 raw_key::verify_tls12_signature(message, leaf, dss, algorithms)
             }
-            verified => verified,
+            result => result,
         };
-        self.signature(leaf, verified)
+        self.record_signature_result(leaf, result)
     }
 
     fn verify_tls13_signature(
@@ -215,17 +215,17 @@ impl ServerCertVerifier for Verifier {
         leaf: &CertificateDer<'_>,
         dss: &DigitallySignedStruct,
     ) -> Result<HandshakeSignatureValid, Error> {
-        let algorithms = &self.rules.trust.algorithms;
-        let verified = match verify_tls13_signature(message, leaf, dss, algorithms) {
-            Err(error) if raw_key::is_unreadable(&error) => {
+        let algorithms = &self.policy.trust.algorithms;
+        let result = match verify_tls13_signature(message, leaf, dss, algorithms) {
+            Err(error) if raw_key::is_parse_error(&error) => {
                 raw_key::verify_tls13_signature(message, leaf, dss, algorithms)
             }
-            verified => verified,
+            result => result,
         };
-        self.signature(leaf, verified)
+        self.record_signature_result(leaf, result)
     }
 
     fn supported_verify_schemes(&self) -> Vec<SignatureScheme> {
-        self.rules.trust.algorithms.supported_schemes()
+        self.policy.trust.algorithms.supported_schemes()
     }
 }

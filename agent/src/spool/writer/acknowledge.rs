@@ -1,47 +1,47 @@
 //! Releases batches that the control plane has acknowledged.
 
 use super::Writer;
-use crate::spool::Acknowledged;
+use crate::spool::BatchAcknowledgement;
 use crate::spool::recover::{self};
 use bytes::Bytes;
 use hyperverge_logging::debug;
 use uuid::Uuid;
 
 impl Writer {
-    pub(super) fn acknowledged(&mut self, ack: Acknowledged) {
-        let debugging =
+    pub(super) fn handle_ack(&mut self, ack: BatchAcknowledgement) {
+        let debug_enabled =
             tracing::enabled!(target: hyperverge_logging::target!(), tracing::Level::DEBUG);
-        let envelope = if debugging { self.read(ack.lane, ack.number) } else { None };
+        let envelope = if debug_enabled { self.read(ack.lane, ack.number) } else { None };
         if let Some(bytes) = self.cache.remove(&(ack.lane, ack.number)) {
             self.cache_bytes -= bytes.len();
         }
 
         let Some(sealed) = self.spool.handle_acknowledged(ack.lane, ack.number) else { return };
         self.metrics.spool.batches_acknowledged_total.with_label_values(&[ack.lane.as_str()]).inc();
-        self.metrics.spool.results_refused_total.inc_by(u64::from(ack.refused));
-        if debugging {
-            let slots = slots_of(envelope.as_ref());
+        self.metrics.spool.results_rejected_total.inc_by(u64::from(ack.rejected));
+        if debug_enabled {
+            let slots = format_slots(envelope.as_ref());
             debug!(
                 lane = ack.lane.as_str(),
                 number = ack.number,
                 rows = sealed.rows,
                 stored = ack.stored,
                 duplicates = ack.duplicates,
-                refused = ack.refused,
+                refused = ack.rejected,
                 slots,
                 "batch acknowledged"
             );
         }
 
         self.delete_acknowledged();
-        self.publish();
+        self.publish_state();
     }
 }
 
 /// Formats a batch's slots as JSON (`[[monitor, revision, slot], …]`), skipping confirmation
 /// checks.
-fn slots_of(envelope: Option<&Bytes>) -> String {
-    let batch = envelope.and_then(recover::batch_of).unwrap_or_default();
+fn format_slots(envelope: Option<&Bytes>) -> String {
+    let batch = envelope.and_then(recover::decode_batch).unwrap_or_default();
     let slots: Vec<_> = batch
         .rows
         .iter()

@@ -8,8 +8,8 @@ mod segments;
 mod tests;
 
 use super::meta::{LaneMeta, Meta};
-use super::recover::Recovered;
-use super::{Acknowledged, Numbers, Reconciliation, SealReport, SealRequest};
+use super::recover::RecoveredState;
+use super::{BatchAcknowledgement, SequenceNumbers, Reconciliation, SealReport, SealRequest};
 use crate::key::AgentKey;
 use crate::limits;
 use crate::metrics::Metrics;
@@ -29,13 +29,13 @@ use tokio::sync::{mpsc, oneshot, watch};
 #[derive(Debug)]
 pub(super) enum Command {
     Seal(SealRequest, oneshot::Sender<SealReport>),
-    Acknowledged(Acknowledged),
+    Acknowledge(BatchAcknowledgement),
     Read(Lane, u64, oneshot::Sender<Option<Bytes>>),
     Reconcile { live: Option<u64>, backlog: Option<u64>, reply: oneshot::Sender<Reconciliation> },
     Shutdown(oneshot::Sender<()>),
 }
 
-struct Current {
+struct ActiveSegment {
     id: u64,
     file: File,
     bytes: u64,
@@ -46,47 +46,47 @@ pub(super) struct Writer {
     key: AgentKey,
     boot_id: [u8; 16],
     spool: Spool,
-    current: Option<Current>,
+    active_segment: Option<ActiveSegment>,
     last_segment: u64,
     numbers_known: bool,
     poisoned: bool,
     cache: BTreeMap<(Lane, u64), Bytes>,
     cache_bytes: usize,
     meta_saved_ms: i64,
-    session: Arc<AtomicBool>,
-    numbers: watch::Sender<Numbers>,
+    is_connected: Arc<AtomicBool>,
+    next_numbers: watch::Sender<SequenceNumbers>,
     metrics: Arc<Metrics>,
 }
 
 /// The configuration and shared state needed to create a writer.
-pub(super) struct Surroundings {
+pub(super) struct WriterContext {
     pub(super) dir: PathBuf,
     pub(super) key: AgentKey,
     pub(super) boot_id: [u8; 16],
-    pub(super) session: Arc<AtomicBool>,
-    pub(super) numbers: watch::Sender<Numbers>,
+    pub(super) is_connected: Arc<AtomicBool>,
+    pub(super) next_numbers: watch::Sender<SequenceNumbers>,
     pub(super) metrics: Arc<Metrics>,
 }
 
 impl Writer {
-    pub(super) fn new(recovered: Recovered, around: Surroundings) -> Self {
+    pub(super) fn new(recovered: RecoveredState, context: WriterContext) -> Self {
         let writer = Self {
-            dir: around.dir,
-            key: around.key,
-            boot_id: around.boot_id,
+            dir: context.dir,
+            key: context.key,
+            boot_id: context.boot_id,
             spool: recovered.spool,
-            current: None,
+            active_segment: None,
             last_segment: recovered.last_segment,
             numbers_known: recovered.numbers_known,
             poisoned: false,
             cache: BTreeMap::new(),
             cache_bytes: 0,
             meta_saved_ms: crate::clock::boot_ms(),
-            session: around.session,
-            numbers: around.numbers,
-            metrics: around.metrics,
+            is_connected: context.is_connected,
+            next_numbers: context.next_numbers,
+            metrics: context.metrics,
         };
-        writer.publish();
+        writer.publish_state();
         writer
     }
 
@@ -97,41 +97,41 @@ impl Writer {
                 Command::Seal(request, reply) => {
                     let report = self.seal(request);
                     // Sending fails only when the agent is shutting down.
-                    let _gone = reply.send(report);
+                    let _result = reply.send(report);
                 }
-                Command::Acknowledged(acknowledged) => self.acknowledged(acknowledged),
+                Command::Acknowledge(ack) => self.handle_ack(ack),
                 Command::Read(lane, number, reply) => {
-                    let _gone = reply.send(self.read(lane, number));
+                    let _result = reply.send(self.read(lane, number));
                 }
                 Command::Reconcile { live, backlog, reply } => {
-                    let _gone = reply.send(self.reconcile(live, backlog));
+                    let _result = reply.send(self.reconcile(live, backlog));
                 }
                 Command::Shutdown(reply) => {
                     self.save_meta();
-                    let _gone = reply.send(());
+                    let _result = reply.send(());
                     return;
                 }
             }
 
-            if crate::clock::boot_ms() - self.meta_saved_ms >= limits::SPOOL_META_EVERY_MS {
+            if crate::clock::boot_ms() - self.meta_saved_ms >= limits::SPOOL_META_INTERVAL_MS {
                 self.save_meta();
             }
         }
     }
 
-    fn publish(&self) {
-        let next = |lane| self.spool.next_number(lane);
-        let (live, backlog) = (next(Lane::Live), next(Lane::Backlog));
-        self.numbers.send_if_modified(|numbers| {
-            let changed = *numbers != Numbers { live, backlog };
-            *numbers = Numbers { live, backlog };
+    fn publish_state(&self) {
+        let next_number = |lane| self.spool.next_number(lane);
+        let (live, backlog) = (next_number(Lane::Live), next_number(Lane::Backlog));
+        self.next_numbers.send_if_modified(|numbers| {
+            let changed = *numbers != SequenceNumbers { live, backlog };
+            *numbers = SequenceNumbers { live, backlog };
             changed
         });
 
         self.metrics.spool.bytes.set(i64::try_from(self.spool.bytes()).unwrap_or(i64::MAX));
         for lane in Lane::ALL {
-            let waiting = self.spool.unacked_count(lane) as i64;
-            self.metrics.spool.batches.with_label_values(&[lane.as_str()]).set(waiting);
+            let pending = self.spool.unacked_count(lane) as i64;
+            self.metrics.spool.batches.with_label_values(&[lane.as_str()]).set(pending);
         }
     }
 

@@ -12,21 +12,21 @@ impl Writer {
         let mut outcome = Reconciliation::default();
         for (lane, expected) in [(Lane::Live, live), (Lane::Backlog, backlog)] {
             let Some(expected) = expected else { continue };
-            let found = self.spool.reconcile(lane, expected);
-            match found {
+            let result = self.spool.reconcile(lane, expected);
+            match result {
                 ReconcileOutcome::InSync => {}
                 ReconcileOutcome::SkippedAhead { from, to } => {
                     info!(
                         lane = lane.as_str(),
                         from, to, "batch numbers continue from the control plane's position"
                     );
-                    outcome.begin.push((lane, to));
+                    outcome.skipped_to.push((lane, to));
                 }
-                ReconcileOutcome::FillGap { first, last } => self.fill(lane, first, last, &mut outcome),
-                ReconcileOutcome::GapTooLarge { expected, first_available: held } => {
+                ReconcileOutcome::FillGap { first, last } => self.fill_gap(lane, first, last, &mut outcome),
+                ReconcileOutcome::GapTooLarge { expected, first_available } => {
                     error!(
                         lane = lane.as_str(),
-                        expected, held, "the control plane expects batches that are gone"
+                        expected, held = first_available, "the control plane expects batches that are gone"
                     );
                 }
             }
@@ -36,23 +36,23 @@ impl Writer {
             self.numbers_known = true;
             self.save_meta();
         }
-        self.publish();
+        self.publish_state();
         outcome
     }
 
     /// Seals empty batches to replace batches that were lost before being acknowledged, so that the
     /// gap doesn't block the lane.
-    fn fill(&mut self, lane: Lane, first: u64, last: u64, outcome: &mut Reconciliation) {
+    fn fill_gap(&mut self, lane: Lane, first: u64, last: u64, outcome: &mut Reconciliation) {
         warn!(
             lane = lane.as_str(),
             first, last, "batches were lost on disk; their numbers are filled"
         );
 
-        let before = self.current.as_ref().map(|current| (current.id, current.bytes));
+        let checkpoint = self.active_segment.as_ref().map(|segment| (segment.id, segment.bytes));
         let mut sealed = Vec::new();
         for number in first..=last {
-            match self.append_as(lane, number, &mut DraftBatch::default(), 0, None) {
-                Ok((place, envelope)) => sealed.push((place, envelope, DraftBatch::default())),
+            match self.append_with_number(lane, number, &mut DraftBatch::default(), 0, None) {
+                Ok((entry, envelope)) => sealed.push((entry, envelope, DraftBatch::default())),
                 Err(error) => {
                     error!(%error, "cannot replace a lost batch with an empty one");
                     break;
@@ -61,9 +61,9 @@ impl Writer {
         }
 
         if self.sync().is_err() {
-            self.take_back(before, &mut sealed);
+            self.roll_back(checkpoint, &mut sealed);
         }
-        outcome.filled.extend(sealed.iter().map(|(place, _, _)| (lane, place.number)));
+        outcome.replacements.extend(sealed.iter().map(|(entry, _, _)| (lane, entry.number)));
         self.commit(sealed);
     }
 }

@@ -9,7 +9,7 @@
 
 use super::Writer;
 use crate::limits;
-use crate::metrics::{FOLDED_FAILURE, FOLDED_SUCCESS};
+use crate::metrics::{DROPPED_FAILURE, DROPPED_SUCCESS};
 use crate::spool::record::Record;
 use crate::spool::recover::{self};
 use crate::spool::{SealReport, SealRequest};
@@ -29,39 +29,39 @@ impl Writer {
     pub(super) fn seal(&mut self, request: SealRequest) -> SealReport {
         let mut report = SealReport::default();
         let mut sealed = Vec::new();
-        let before = self.current.as_ref().map(|current| (current.id, current.bytes));
-        let mut given_up = false;
+        let checkpoint = self.active_segment.as_ref().map(|segment| (segment.id, segment.bytes));
+        let mut dropped_any = false;
 
         for mut draft in request.drafts {
             // `complete_through_ms` covers every draft in the request, so it no longer holds once a
             // draft is dropped.
-            if given_up {
+            if dropped_any {
                 draft.complete_through_ms = None;
             }
             if draft.is_empty() {
                 continue;
             }
 
-            let bytes = (draft.max_encoded_len() + BATCH_HEAD_BYTES) as u64;
+            let bytes = (draft.max_encoded_len() + MAX_BATCH_OVERHEAD_BYTES) as u64;
             let admission = self.admit(bytes, request.now_ms);
             if admission == Admission::Nothing {
-                given_up = true;
-                self.give_up(draft, &mut report);
+                dropped_any = true;
+                self.drop_draft(draft, &mut report);
                 continue;
             }
 
-            let (mut draft, folded) = thinned(draft, admission);
+            let (mut draft, dropped_count) = shed_successes(draft, admission);
             self.metrics
                 .spool
-                .results_folded_total
-                .with_label_values(&[FOLDED_SUCCESS])
-                .inc_by(folded);
+                .results_dropped_total
+                .with_label_values(&[DROPPED_SUCCESS])
+                .inc_by(dropped_count);
             match self.append(&mut draft, request.set_version, request.now_ms) {
-                Ok((place, envelope)) => sealed.push((place, envelope, draft)),
+                Ok((entry, envelope)) => sealed.push((entry, envelope, draft)),
                 Err(error) => {
                     error!(%error, "a batch cannot be written to the spool");
-                    given_up = true;
-                    self.give_up(draft, &mut report);
+                    dropped_any = true;
+                    self.drop_draft(draft, &mut report);
                 }
             }
         }
@@ -71,12 +71,12 @@ impl Writer {
         }
         if let Err(error) = self.sync() {
             error!(%error, "the spool cannot be synced to disk");
-            for draft in self.take_back(before, &mut sealed) {
-                self.give_up(draft, &mut report);
+            for draft in self.roll_back(checkpoint, &mut sealed) {
+                self.drop_draft(draft, &mut report);
             }
         }
         self.commit(sealed);
-        self.publish();
+        self.publish_state();
         report
     }
 
@@ -94,13 +94,13 @@ impl Writer {
         set_version: u64,
         now_ms: Option<i64>,
     ) -> io::Result<(SealedBatch, Bytes)> {
-        let established = self.session.load(Ordering::Relaxed);
+        let established = self.is_connected.load(Ordering::Relaxed);
         let lane = self.spool.choose_lane(established, draft.complete_through_ms.is_some());
         let number = self.spool.next_number(lane);
-        self.append_as(lane, number, draft, set_version, now_ms)
+        self.append_with_number(lane, number, draft, set_version, now_ms)
     }
 
-    pub(super) fn append_as(
+    pub(super) fn append_with_number(
         &mut self,
         lane: Lane,
         number: u64,
@@ -126,52 +126,52 @@ impl Writer {
         // Return the rows to the draft, so that they can be reported as missed if the write fails.
         draft.rows = std::mem::take(&mut batch.rows);
 
-        let envelope = envelope::seal(Purpose::ResultBatch, payload.into(), &self.key.signing);
+        let envelope = envelope::seal(Purpose::ResultBatch, payload.into(), &self.key.signing_key);
         let envelope = Bytes::from(envelope.encode_to_vec());
-        let due = draft.rows.iter().map(|row| row.due_us / 1_000).max();
+        let max_due_ms = draft.rows.iter().map(|row| row.due_us / 1_000).max();
         let record = Record {
             lane,
             number,
             rows: draft.rows.len() as u32,
             sealed_ms: now_ms.unwrap_or(0),
-            max_due_ms: due.filter(|_| !draft.undated).unwrap_or(i64::MIN),
+            max_due_ms: max_due_ms.filter(|_| !draft.undated).unwrap_or(i64::MIN),
             complete_through_ms: draft.complete_through_ms,
             envelope: envelope.clone(),
         };
 
         let bytes = record.encode();
         let (segment, offset) = self.write(&bytes)?;
-        let place = recover::place(&record, segment, offset, bytes.len() as u64);
+        let entry = recover::index_entry(&record, segment, offset, bytes.len() as u64);
         // Index the batch now so that the next draft gets the next number. Other threads can't see
         // the batch until after the sync.
-        self.spool.handle_sealed(place, false);
-        Ok((place, envelope))
+        self.spool.handle_sealed(entry, false);
+        Ok((entry, envelope))
     }
 
     pub(super) fn commit(&mut self, sealed: Vec<(SealedBatch, Bytes, DraftBatch)>) {
-        for (place, envelope, _) in sealed {
-            self.spool.handle_complete_through(place.complete_through_ms, place.sealed_ms);
-            self.metrics.spool.batches_sealed_total.with_label_values(&[place.lane.as_str()]).inc();
+        for (entry, envelope, _) in sealed {
+            self.spool.handle_complete_through(entry.complete_through_ms, entry.sealed_ms);
+            self.metrics.spool.batches_sealed_total.with_label_values(&[entry.lane.as_str()]).inc();
             if self.cache_bytes + envelope.len() <= limits::SPOOL_CACHE_BYTES {
                 self.cache_bytes += envelope.len();
-                self.cache.insert((place.lane, place.number), envelope);
+                self.cache.insert((entry.lane, entry.number), envelope);
             }
         }
     }
 
     /// Drops a draft that can't be persisted, and reports its slots as missed.
-    fn give_up(&self, draft: DraftBatch, report: &mut SealReport) {
+    fn drop_draft(&self, draft: DraftBatch, report: &mut SealReport) {
         let mut gaps = Vec::new();
-        let lost = draft.rows.len();
+        let row_count = draft.rows.len();
         let undated = draft.undated;
         apply_admission(draft.rows, Admission::Nothing, &mut gaps);
         for gap in &gaps {
             let is_success = gap.reason == MissedReason::SpoolFull;
-            let kind = if is_success { FOLDED_SUCCESS } else { FOLDED_FAILURE };
-            self.metrics.spool.results_folded_total.with_label_values(&[kind]).inc();
+            let kind = if is_success { DROPPED_SUCCESS } else { DROPPED_FAILURE };
+            self.metrics.spool.results_dropped_total.with_label_values(&[kind]).inc();
         }
 
-        warn!(rows = lost, "the spool accepts no more batches; results are dropped");
+        warn!(rows = row_count, "the spool accepts no more batches; results are dropped");
         if !undated {
             report.missed.extend(gaps);
         }
@@ -180,23 +180,23 @@ impl Writer {
 }
 
 /// Upper bound on the size that the batch and record headers add to a draft.
-const BATCH_HEAD_BYTES: usize = 512;
+const MAX_BATCH_OVERHEAD_BYTES: usize = 512;
 
 /// Replaces a draft's routine successes with gap records if `admission` requires it. Also returns
 /// the number of rows replaced.
-fn thinned(mut draft: DraftBatch, admission: Admission) -> (DraftBatch, u64) {
+fn shed_successes(mut draft: DraftBatch, admission: Admission) -> (DraftBatch, u64) {
     if admission == Admission::All || draft.undated {
         return (draft, 0);
     }
     let mut gaps = Vec::new();
     draft.rows = apply_admission(draft.rows, admission, &mut gaps);
-    let folded = gaps.len() as u64;
+    let dropped_count = gaps.len() as u64;
     let mut ranges = MissedRanges::default();
     for gap in gaps {
         ranges.add(gap);
     }
     draft.missed.extend(ranges.take(usize::MAX));
-    (draft, folded)
+    (draft, dropped_count)
 }
 
 fn to_wire(missed: &MissedRange) -> MissedSlots {

@@ -1,6 +1,6 @@
 //! Writes, reads and deletes the segment files.
 
-use super::{Current, Writer};
+use super::{ActiveSegment, Writer};
 use crate::spool::record::{self, Record};
 use crate::spool::recover::segment_path;
 use bytes::Bytes;
@@ -15,30 +15,30 @@ use std::os::unix::fs::{FileExt, OpenOptionsExt};
 
 impl Writer {
     pub(super) fn write(&mut self, bytes: &[u8]) -> io::Result<(u64, u64)> {
-        let full = self
-            .current
+        let is_full = self
+            .active_segment
             .as_ref()
-            .is_none_or(|current| current.bytes + bytes.len() as u64 > MAX_SEGMENT_BYTES);
-        if full {
-            self.next_segment()?;
+            .is_none_or(|segment| segment.bytes + bytes.len() as u64 > MAX_SEGMENT_BYTES);
+        if is_full {
+            self.rotate_segment()?;
         }
 
-        let current = self.current.as_mut().ok_or(io::ErrorKind::NotFound)?;
-        let offset = current.bytes;
-        if let Err(error) = current.file.write_all(bytes) {
-            let back = Some((current.id, offset));
-            self.cut_back(back);
+        let segment = self.active_segment.as_mut().ok_or(io::ErrorKind::NotFound)?;
+        let offset = segment.bytes;
+        if let Err(error) = segment.file.write_all(bytes) {
+            let checkpoint = Some((segment.id, offset));
+            self.truncate_to(checkpoint);
             return Err(error);
         }
-        current.bytes += bytes.len() as u64;
-        Ok((current.id, offset))
+        segment.bytes += bytes.len() as u64;
+        Ok((segment.id, offset))
     }
 
     /// Closes the active segment and starts a new one. The new ID is saved to `meta.json` first, so
     /// that loss of the segment can be detected.
-    fn next_segment(&mut self) -> io::Result<()> {
-        if let Some(current) = &self.current {
-            current.file.sync_data()?;
+    fn rotate_segment(&mut self) -> io::Result<()> {
+        if let Some(segment) = &self.active_segment {
+            segment.file.sync_data()?;
         }
 
         let id = self.last_segment + 1;
@@ -48,20 +48,20 @@ impl Writer {
         let path = segment_path(&self.dir, id);
         let mut file =
             OpenOptions::new().create_new(true).append(true).read(true).mode(0o600).open(&path)?;
-        file.write_all(record::FILE_HEAD)?;
+        file.write_all(record::FILE_HEADER)?;
         file.sync_all()?;
         crate::durable::sync_parent(&path)?;
 
-        let bytes = record::FILE_HEAD.len() as u64;
+        let bytes = record::FILE_HEADER.len() as u64;
         self.spool.add_segment_overhead(id, bytes);
-        self.current = Some(Current { id, file, bytes });
+        self.active_segment = Some(ActiveSegment { id, file, bytes });
         self.delete_acknowledged();
         Ok(())
     }
 
     pub(super) fn sync(&mut self) -> io::Result<()> {
-        match &self.current {
-            Some(current) => current.file.sync_data(),
+        match &self.active_segment {
+            Some(segment) => segment.file.sync_data(),
             None => Ok(()),
         }
     }
@@ -71,16 +71,16 @@ impl Writer {
     ///
     /// Batches in earlier segments remain in `sealed`, because each segment is synced before the
     /// next is created.
-    pub(super) fn take_back(
+    pub(super) fn roll_back(
         &mut self,
-        before: Option<(u64, u64)>,
+        checkpoint: Option<(u64, u64)>,
         sealed: &mut Vec<(SealedBatch, Bytes, DraftBatch)>,
     ) -> Vec<DraftBatch> {
-        self.cut_back(before);
-        let current = self.current.as_ref().map(|current| current.id);
-        let synced = sealed.partition_point(|(place, ..)| Some(place.segment) != current);
-        let unwritten = sealed.drain(synced..).rev().map(|(place, _, draft)| {
-            self.spool.roll_back(&place);
+        self.truncate_to(checkpoint);
+        let active = self.active_segment.as_ref().map(|active| active.id);
+        let synced_count = sealed.partition_point(|(entry, ..)| Some(entry.segment) != active);
+        let unwritten = sealed.drain(synced_count..).rev().map(|(entry, _, draft)| {
+            self.spool.roll_back(&entry);
             draft
         });
         unwritten.collect()
@@ -88,15 +88,15 @@ impl Writer {
 
     /// Truncates the active segment to `checkpoint`. If that fails, the spool stops sealing
     /// batches.
-    fn cut_back(&mut self, before: Option<(u64, u64)>) {
-        let Some(current) = self.current.as_mut() else { return };
-        let keep = match before {
-            Some((id, bytes)) if id == current.id => bytes,
-            _ => record::FILE_HEAD.len() as u64,
+    fn truncate_to(&mut self, checkpoint: Option<(u64, u64)>) {
+        let Some(segment) = self.active_segment.as_mut() else { return };
+        let len = match checkpoint {
+            Some((id, bytes)) if id == segment.id => bytes,
+            _ => record::FILE_HEADER.len() as u64,
         };
-        let cut = current.file.set_len(keep).and_then(|()| current.file.sync_data());
-        match cut {
-            Ok(()) => current.bytes = keep,
+        let result = segment.file.set_len(len).and_then(|()| segment.file.sync_data());
+        match result {
+            Ok(()) => segment.bytes = len,
             Err(error) => {
                 error!(%error, "the spool cannot be repaired; nothing is sealed until a restart");
                 self.poisoned = true;
@@ -105,10 +105,10 @@ impl Writer {
     }
 
     pub(super) fn delete_acknowledged(&mut self) {
-        let mut saved = false;
+        let mut meta_saved = false;
         while let Some(id) = self.spool.poll_deletable() {
             // Persist the sequence numbers before deleting the segment that contains them.
-            if !std::mem::replace(&mut saved, true) {
+            if !std::mem::replace(&mut meta_saved, true) {
                 self.save_meta();
             }
             if let Err(error) = std::fs::remove_file(segment_path(&self.dir, id)) {
@@ -126,10 +126,10 @@ impl Writer {
 
         let sealed = self.spool.get(lane, number)?;
         let mut bytes = vec![0; usize::try_from(sealed.bytes).ok()?];
-        let read = File::open(segment_path(&self.dir, sealed.segment))
+        let result = File::open(segment_path(&self.dir, sealed.segment))
             .and_then(|file| file.read_exact_at(&mut bytes, sealed.offset));
-        let record = Record::decode_one(&bytes.into());
-        if read.is_err() || record.is_none() {
+        let record = Record::decode_exact(&bytes.into());
+        if result.is_err() || record.is_none() {
             error!(lane = lane.as_str(), number, "a sealed batch cannot be read back and is lost");
             self.metrics.spool.corrupt_records_total.inc();
             self.spool.handle_acknowledged(lane, number);

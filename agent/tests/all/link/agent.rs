@@ -1,7 +1,7 @@
 //! Runs the agent under test, either in-process with a fake prober or as a real process that can be
 //! killed.
 
-use crate::link::plane::Plane;
+use crate::link::plane::MockControlPlane;
 use ed25519_dalek::SigningKey;
 use hyperverge_agent::config::Config;
 use hyperverge_agent::probe::CheckId;
@@ -20,7 +20,7 @@ use tokio::task::JoinHandle;
 use tokio_util::sync::CancellationToken;
 
 /// A temporary state directory and configuration for an agent.
-pub(crate) struct Host {
+pub(crate) struct TestHost {
     pub(crate) dir: tempfile::TempDir,
     pub(crate) config: Config,
 }
@@ -47,12 +47,12 @@ impl Prober for FakeProber {
 }
 
 /// A handle to an agent running in this process.
-pub(crate) struct Running {
+pub(crate) struct AgentHandle {
     stop: CancellationToken,
     task: JoinHandle<anyhow::Result<()>>,
 }
 
-impl Host {
+impl TestHost {
     pub(crate) fn new() -> Self {
         let dir = tempfile::tempdir().expect("a directory");
         let mut config = Config { state_dir: dir.path().join("state"), ..Config::default() };
@@ -61,25 +61,25 @@ impl Host {
     }
 
     /// Creates a host whose agent is enrolled with `server`.
-    pub(crate) async fn enrolled(plane: &Plane) -> Self {
+    pub(crate) async fn new_enrolled(server: &MockControlPlane) -> Self {
         let host = Self::new();
-        enroll::enroll(&host.config, &plane.token(&plane.link_key)).await.expect("enrolled");
+        enroll::enroll(&host.config, &server.token(&server.link_key)).await.expect("enrolled");
         host
     }
 
     pub(crate) fn key(&self) -> SigningKey {
-        identity::load(&self.config.state_dir).expect("readable").expect("there").0.signing
+        identity::load(&self.config.state_dir).expect("readable").expect("there").0.signing_key
     }
 
-    pub(crate) fn run(&self) -> Running {
+    pub(crate) fn run(&self) -> AgentHandle {
         self.run_with(Arc::new(FakeProber))
     }
 
-    pub(crate) fn run_with<P: Prober>(&self, prober: Arc<P>) -> Running {
+    pub(crate) fn run_with<P: Prober>(&self, prober: Arc<P>) -> AgentHandle {
         let stop = CancellationToken::new();
-        let (config, asked) = (self.config.clone(), stop.clone());
-        let task = tokio::spawn(async move { app::run(&config, prober, asked).await });
-        Running { stop, task }
+        let (config, shutdown) = (self.config.clone(), stop.clone());
+        let task = tokio::spawn(async move { app::run(&config, prober, shutdown).await });
+        AgentHandle { stop, task }
     }
 
     /// Spawns the agent binary, logging to `agent.log` in the host's directory.
@@ -89,76 +89,76 @@ impl Host {
             .append(true)
             .open(self.dir.path().join("agent.log"))
             .expect("a log");
-        self.spawn_with(log)
+        self.spawn_with_stderr(log)
     }
 
     /// Spawns the agent binary with its stderr redirected to `log`.
-    pub(crate) fn spawn_with(&self, log: impl Into<Stdio>) -> Child {
+    pub(crate) fn spawn_with_stderr(&self, log: impl Into<Stdio>) -> Child {
         self.command().stderr(log).spawn().expect("starts")
     }
 
     /// Returns a command that runs the agent binary.
     pub(crate) fn command(&self) -> Command {
         let file = self.dir.path().join("agent.toml");
-        std::fs::write(&file, toml_of(&self.config)).expect("written");
+        std::fs::write(&file, config_toml(&self.config)).expect("written");
         let mut command = Command::new(env!("CARGO_BIN_EXE_hyperverge-agent"));
         command.args(["run", "--config"]).arg(&file).stdout(Stdio::null()).kill_on_drop(true);
         command
     }
 
-    pub(crate) fn log(&self) -> String {
+    pub(crate) fn read_log(&self) -> String {
         std::fs::read_to_string(self.dir.path().join("agent.log")).unwrap_or_default()
     }
 
     /// Waits until the agent has started `start_count` times, and returns the address it listens
     /// on.
-    pub(crate) async fn listens(&self, starts: usize) -> SocketAddr {
-        let address = |log: String| {
+    pub(crate) async fn wait_for_address(&self, start_count: usize) -> SocketAddr {
+        let parse_address = |log: String| {
             let line =
-                log.lines().filter(|l| l.contains("agent starts")).nth(starts - 1)?.to_owned();
+                log.lines().filter(|line| line.contains("agent starts")).nth(start_count - 1)?.to_owned();
             let event: serde_json::Value = serde_json::from_str(&line).ok()?;
             event["listen"].as_str()?.parse().ok()
         };
-        until("the agent listens", async || address(self.log())).await
+        wait_for("the agent listens", async || parse_address(self.read_log())).await
     }
 
     /// Sends a GET request to the agent's local server and returns the raw response.
     pub(crate) async fn get(&self, address: SocketAddr, path: &str) -> String {
         let Ok(mut stream) = TcpStream::connect(address).await else { return String::new() };
         let request = format!("GET {path} HTTP/1.1\r\nHost: x\r\nConnection: close\r\n\r\n");
-        let mut text = String::new();
+        let mut response = String::new();
         if stream.write_all(request.as_bytes()).await.is_ok() {
-            let _cut = stream.read_to_string(&mut text).await;
+            let _result = stream.read_to_string(&mut response).await;
         }
-        text
+        response
     }
 }
 
 /// Calls `poll` until it returns a value, panicking after a timeout.
-pub(crate) async fn until<T>(what: &str, ask: impl AsyncFn() -> Option<T>) -> T {
-    let asking = async {
+pub(crate) async fn wait_for<T>(description: &str, poll: impl AsyncFn() -> Option<T>) -> T {
+    let polling = async {
         loop {
-            if let Some(answer) = ask().await {
-                return answer;
+            if let Some(value) = poll().await {
+                return value;
             }
             tokio::time::sleep(Duration::from_millis(20)).await;
         }
     };
-    tokio::time::timeout(Duration::from_secs(20), asking)
+    tokio::time::timeout(Duration::from_secs(20), polling)
         .await
-        .unwrap_or_else(|_| panic!("never: {what}"))
+        .unwrap_or_else(|_| panic!("never: {description}"))
 }
 
-impl Running {
+impl AgentHandle {
     /// Shuts the agent down gracefully, panicking if that takes too long.
     pub(crate) async fn stop(self) {
         self.stop.cancel();
-        let ended = tokio::time::timeout(Duration::from_secs(15), self.task).await;
-        ended.expect("stops in time").expect("does not panic").expect("ends well");
+        let result = tokio::time::timeout(Duration::from_secs(15), self.task).await;
+        result.expect("stops in time").expect("does not panic").expect("ends well");
     }
 }
 
-fn toml_of(config: &Config) -> String {
+fn config_toml(config: &Config) -> String {
     format!(
         "state_dir = {:?}\n[server]\nlisten = \"127.0.0.1:0\"\n[log]\nlevel = \"debug\"\n[egress]\nallow = [\"127.0.0.0/8\"]\n",
         config.state_dir

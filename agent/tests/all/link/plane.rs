@@ -19,41 +19,41 @@ use tokio::sync::Notify;
 
 /// The messages that the mock has received, and the settings that control its behaviour.
 #[derive(Default)]
-pub(crate) struct State {
-    pub(crate) enroll_refusal: Option<RefusalCode>,
-    pub(crate) hello_refusal: Option<RefusalCode>,
-    pub(crate) enrolled: Vec<Vec<u8>>,
+pub(crate) struct MockState {
+    pub(crate) reject_enroll_with: Option<RefusalCode>,
+    pub(crate) reject_hello_with: Option<RefusalCode>,
+    pub(crate) enrolled_ids: Vec<Vec<u8>>,
     pub(crate) hellos: Vec<Hello>,
-    pub(crate) heartbeats: usize,
-    pub(crate) goodbyes: usize,
-    pub(crate) tried: Vec<TrialAnswer>,
-    pub(crate) traced: Vec<TraceAnswer>,
-    pub(crate) accepted: Vec<u64>,
+    pub(crate) heartbeat_count: usize,
+    pub(crate) goodbye_count: usize,
+    pub(crate) trial_results: Vec<TrialAnswer>,
+    pub(crate) trace_results: Vec<TraceAnswer>,
+    pub(crate) accepted_versions: Vec<u64>,
     /// The payloads of stored batches, keyed by lane and sequence number. Resends don't overwrite
     /// them.
-    pub(crate) batches: BTreeMap<(i32, u64), Bytes>,
+    pub(crate) stored_batches: BTreeMap<(i32, u64), Bytes>,
     /// The first payload received for each lane and sequence number, whether or not it was stored.
-    pub(crate) heard: BTreeMap<(i32, u64), Bytes>,
+    pub(crate) received_batches: BTreeMap<(i32, u64), Bytes>,
     /// The lane and sequence number of each batch in order of arrival, including resends.
     pub(crate) arrivals: Vec<(i32, u64)>,
-    pub(crate) wrong: Vec<String>,
+    pub(crate) violations: Vec<String>,
     /// If set, batches are neither stored nor acknowledged.
-    pub(crate) deaf: bool,
+    pub(crate) ignore_batches: bool,
     /// If set, heartbeats get no reply.
-    pub(crate) comatose: bool,
+    pub(crate) ignore_heartbeats: bool,
     /// Frames to send after `Welcome` in every session.
-    pub(crate) greeting: Vec<Vec<u8>>,
+    pub(crate) initial_frames: Vec<Vec<u8>>,
     /// Overrides the next sequence number that `Welcome` reports for a lane, which otherwise
     /// follows the stored batches.
-    pub(crate) expected: BTreeMap<i32, u64>,
-    pub(crate) heartbeat_ms: u32,
+    pub(crate) expected_numbers: BTreeMap<i32, u64>,
+    pub(crate) heartbeat_interval_ms: u32,
 }
 
-impl State {
+impl MockState {
     /// Returns the stored rows of a confirmation, in the order its checks ran.
-    pub(crate) fn confirmed(&self, burst: u128) -> Vec<ResultRow> {
-        let rows = self.decoded().into_iter().flat_map(|batch| batch.rows);
-        let mut rows: Vec<_> = rows.filter(|row| row.burst_id[..] == burst.to_be_bytes()).collect();
+    pub(crate) fn confirmation_rows(&self, confirmation_id: u128) -> Vec<ResultRow> {
+        let rows = self.decoded_batches().into_iter().flat_map(|batch| batch.rows);
+        let mut rows: Vec<_> = rows.filter(|row| row.burst_id[..] == confirmation_id.to_be_bytes()).collect();
         rows.sort_by_key(|row| row.burst_index);
         rows
     }
@@ -61,7 +61,7 @@ impl State {
     /// Returns the stored rows of scheduled checks, keyed by monitor and slot.
     pub(crate) fn rows(&self) -> BTreeMap<(u128, i64), ResultRow> {
         let mut rows = BTreeMap::new();
-        for batch in self.decoded() {
+        for batch in self.decoded_batches() {
             for row in batch.rows.into_iter().filter(|row| row.burst_id.is_empty()) {
                 let monitor = u128::from_be_bytes(row.monitor_id[..].try_into().expect("16 bytes"));
                 rows.insert((monitor, row.slot), row);
@@ -72,51 +72,51 @@ impl State {
 
     /// Returns the number of stored rows for each of the monitor's slots, and the slots reported as
     /// missed.
-    pub(crate) fn accounted(&self, monitor: u128) -> (BTreeMap<i64, usize>, BTreeSet<i64>) {
+    pub(crate) fn slot_coverage(&self, monitor: u128) -> (BTreeMap<i64, usize>, BTreeSet<i64>) {
         let (mut rows, mut missed) = (BTreeMap::new(), BTreeSet::new());
-        for batch in self.decoded() {
+        for batch in self.decoded_batches() {
             for row in batch.rows.iter().filter(|row| row.monitor_id[..] == monitor.to_be_bytes()) {
                 *rows.entry(row.slot).or_default() += 1;
             }
-            for gap in batch.missed.iter().filter(|m| m.monitor_id[..] == monitor.to_be_bytes()) {
+            for gap in batch.missed.iter().filter(|gap| gap.monitor_id[..] == monitor.to_be_bytes()) {
                 missed.extend(gap.first_slot..=gap.last_slot);
             }
         }
         (rows, missed)
     }
 
-    pub(crate) fn decoded(&self) -> Vec<ResultBatch> {
-        self.batches
+    pub(crate) fn decoded_batches(&self) -> Vec<ResultBatch> {
+        self.stored_batches
             .values()
             .map(|payload| ResultBatch::decode(payload.clone()).expect("a batch"))
             .collect()
     }
 
-    fn next(&self, lane: i32) -> u64 {
-        let stored = self.batches.keys().filter(|(l, _)| *l == lane).map(|(_, n)| n + 1).max();
-        let expected = self.expected.get(&lane).copied().unwrap_or(1);
+    fn next_number(&self, lane: i32) -> u64 {
+        let stored = self.stored_batches.keys().filter(|(batch_lane, _)| *batch_lane == lane).map(|(_, number)| number + 1).max();
+        let expected = self.expected_numbers.get(&lane).copied().unwrap_or(1);
         stored.unwrap_or(1).max(expected)
     }
 }
 
 /// A running mock control plane.
 #[derive(Clone)]
-pub(crate) struct Plane {
+pub(crate) struct MockControlPlane {
     pub(crate) address: SocketAddr,
     pub(crate) link_key: SigningKey,
     pub(crate) assignment_key: SigningKey,
     endpoint: Endpoint,
     connections: Arc<Mutex<Vec<Connection>>>,
-    state: Arc<Mutex<State>>,
+    state: Arc<Mutex<MockState>>,
     changed: Arc<Notify>,
 }
 
-impl Plane {
+impl MockControlPlane {
     pub(crate) fn start() -> Self {
         let link_key = SigningKey::from_bytes(&[11; 32]);
         let address = "127.0.0.1:0".parse().expect("an address");
         let endpoint = Endpoint::server(server_config(&link_key), address).expect("binds");
-        let plane = Self {
+        let server = Self {
             address: endpoint.local_addr().expect("bound"),
             link_key,
             assignment_key: SigningKey::from_bytes(&[12; 32]),
@@ -126,22 +126,22 @@ impl Plane {
             changed: Arc::new(Notify::new()),
         };
 
-        let serving = plane.clone();
+        let listener = server.clone();
         tokio::spawn(async move {
-            while let Some(incoming) = serving.endpoint.accept().await {
-                let plane = serving.clone();
+            while let Some(incoming) = listener.endpoint.accept().await {
+                let server = listener.clone();
                 tokio::spawn(async move {
                     if let Ok(connection) = incoming.await {
-                        plane.session(connection).await;
+                        server.serve_connection(connection).await;
                     }
                 });
             }
         });
-        plane
+        server
     }
 
     /// Closes all connections and stops accepting new ones, until `go_online` is called.
-    pub(crate) fn vanish(&self) {
+    pub(crate) fn go_offline(&self) {
         self.endpoint.set_server_config(None);
         for connection in self.connections.lock().expect("not poisoned").drain(..) {
             connection.close(quinn::VarInt::from_u32(1), b"gone");
@@ -149,33 +149,33 @@ impl Plane {
     }
 
     /// Resumes accepting connections, keeping the stored state.
-    pub(crate) fn revive(&self) {
+    pub(crate) fn go_online(&self) {
         self.endpoint.set_server_config(Some(server_config(&self.link_key)));
     }
 
-    pub(crate) fn state(&self) -> MutexGuard<'_, State> {
+    pub(crate) fn state(&self) -> MutexGuard<'_, MockState> {
         self.state.lock().expect("not poisoned")
     }
 
     /// Waits until `condition` is true. On timeout, panics with `description`.
-    pub(crate) async fn until(&self, what: &str, holds: impl Fn(&State) -> bool) {
-        let waiting = async {
+    pub(crate) async fn wait_until(&self, description: &str, condition: impl Fn(&MockState) -> bool) {
+        let wait = async {
             loop {
                 let notified = self.changed.notified();
-                if holds(&self.state()) {
+                if condition(&self.state()) {
                     return;
                 }
                 notified.await;
             }
         };
-        if tokio::time::timeout(Duration::from_secs(20), waiting).await.is_err() {
+        if tokio::time::timeout(Duration::from_secs(20), wait).await.is_err() {
             let state = self.state();
             panic!(
-                "never: {what}; hellos {}, accepted {:?}, arrivals {:?}, wrong {:?}",
+                "never: {description}; hellos {}, accepted {:?}, arrivals {:?}, wrong {:?}",
                 state.hellos.len(),
-                state.accepted,
+                state.accepted_versions,
                 state.arrivals,
-                state.wrong
+                state.violations
             );
         }
     }
@@ -192,14 +192,14 @@ impl Plane {
         .to_text()
     }
 
-    async fn session(&self, connection: Connection) {
+    async fn serve_connection(&self, connection: Connection) {
         self.connections.lock().expect("not poisoned").push(connection.clone());
         let Some(peer) = peer_key(&connection) else { return };
         let Ok((mut send, mut recv)) = connection.accept_bi().await else { return };
-        while let Some(frame) = read(&mut recv).await {
-            let answers = self.answer(frame, &peer);
+        while let Some(frame) = read_frame(&mut recv).await {
+            let responses = self.handle_frame(frame, &peer);
             self.changed.notify_waiters();
-            for bytes in answers {
+            for bytes in responses {
                 if send.write_all(&bytes).await.is_err() {
                     return;
                 }
@@ -207,91 +207,91 @@ impl Plane {
         }
     }
 
-    fn answer(&self, frame: AgentFrame, peer: &VerifyingKey) -> Vec<Vec<u8>> {
+    fn handle_frame(&self, frame: AgentFrame, peer: &VerifyingKey) -> Vec<Vec<u8>> {
         let id = Sha256::digest(peer.as_bytes()).to_vec();
         let mut state = self.state();
         match frame.body.expect("a body") {
             agent_frame::Body::Enroll(request) => {
-                if let Some(code) = state.enroll_refusal {
-                    return vec![refusal(code, 0, 0, true)];
+                if let Some(code) = state.reject_enroll_with {
+                    return vec![rejection_frame(code, 0, 0, true)];
                 }
                 assert_eq!(&request.token_secret[..], &[77; 32]);
-                state.enrolled.push(id.clone());
+                state.enrolled_ids.push(id.clone());
                 let enrolled = Enrolled { agent_id: id.into(), region: "eu-test".into() };
-                vec![encode(control_frame::Body::Enrolled(enrolled))]
+                vec![encode_frame(control_frame::Body::Enrolled(enrolled))]
             }
-            agent_frame::Body::Standing(_) => match state.hello_refusal {
-                Some(code) => vec![refusal(code, 0, 0, true)],
-                None => vec![encode(control_frame::Body::Enrolled(Enrolled::default()))],
+            agent_frame::Body::Standing(_) => match state.reject_hello_with {
+                Some(code) => vec![rejection_frame(code, 0, 0, true)],
+                None => vec![encode_frame(control_frame::Body::Enrolled(Enrolled::default()))],
             },
             agent_frame::Body::Leaving(_)
             | agent_frame::Body::TrustedKeys(_)
             | agent_frame::Body::NextKey(_) => panic!("the Welcome did not offer that"),
             agent_frame::Body::Hello(hello) => {
                 state.hellos.push(hello.clone());
-                if let Some(code) = state.hello_refusal {
-                    return vec![refusal(code, 0, 0, true)];
+                if let Some(code) = state.reject_hello_with {
+                    return vec![rejection_frame(code, 0, 0, true)];
                 }
                 let welcome = self.welcome(&state, &hello);
-                [vec![encode(control_frame::Body::Welcome(welcome))], state.greeting.clone()]
+                [vec![encode_frame(control_frame::Body::Welcome(welcome))], state.initial_frames.clone()]
                     .concat()
             }
             agent_frame::Body::Heartbeat(heartbeat) => {
-                state.heartbeats += 1;
-                if state.comatose {
+                state.heartbeat_count += 1;
+                if state.ignore_heartbeats {
                     return vec![];
                 }
-                vec![encode(control_frame::Body::Heartbeat(HeartbeatReply {
+                vec![encode_frame(control_frame::Body::Heartbeat(HeartbeatReply {
                     boot_time_ms: heartbeat.boot_time_ms,
                     control_time_ms: now_ms(),
                     backlog_credit: 4,
                 }))]
             }
-            agent_frame::Body::ResultBatch(envelope) => take(&mut state, &envelope, peer),
+            agent_frame::Body::ResultBatch(envelope) => handle_batch(&mut state, &envelope, peer),
             agent_frame::Body::SetAccepted(accepted) => {
-                state.accepted.push(accepted.version);
+                state.accepted_versions.push(accepted.version);
                 vec![]
             }
             agent_frame::Body::Goodbye(_) => {
-                state.goodbyes += 1;
+                state.goodbye_count += 1;
                 vec![]
             }
-            agent_frame::Body::Trial(answer) => {
-                state.tried.push(answer);
+            agent_frame::Body::Trial(result) => {
+                state.trial_results.push(result);
                 vec![]
             }
-            agent_frame::Body::Trace(answer) => {
-                state.traced.push(answer);
+            agent_frame::Body::Trace(result) => {
+                state.trace_results.push(result);
                 vec![]
             }
         }
     }
 
-    fn welcome(&self, state: &State, hello: &Hello) -> Welcome {
+    fn welcome(&self, state: &MockState, hello: &Hello) -> Welcome {
         let lane =
-            |lane: i32| LaneState { lane, next_number: state.next(lane), waiting_batches: 0 };
+            |lane: i32| LaneState { lane, next_number: state.next_number(lane), waiting_batches: 0 };
         Welcome {
             control_time_ms: now_ms(),
             boot_time_ms: hello.boot_time_ms,
             lanes: vec![lane(1), lane(2)],
             region: "eu-test".into(),
             control_version: "test".into(),
-            heartbeat_interval_ms: if state.heartbeat_ms == 0 { 1_000 } else { state.heartbeat_ms },
+            heartbeat_interval_ms: if state.heartbeat_interval_ms == 0 { 1_000 } else { state.heartbeat_interval_ms },
             capabilities: Vec::new(),
         }
     }
 
     /// Returns the frames that deliver a signed assignment set to `agent`.
-    pub(crate) fn set(
+    pub(crate) fn assignment_frames(
         &self,
         agent: &SigningKey,
         version: u64,
         assignments: Vec<Assignment>,
     ) -> Vec<Vec<u8>> {
-        self.set_signed_by(&self.assignment_key, agent, version, assignments)
+        self.assignment_frames_signed_by(&self.assignment_key, agent, version, assignments)
     }
 
-    pub(crate) fn set_signed_by(
+    pub(crate) fn assignment_frames_signed_by(
         &self,
         signer: &SigningKey,
         agent: &SigningKey,
@@ -308,36 +308,36 @@ impl Plane {
             part_hashes: vec![Sha256::digest(&payload).to_vec().into()],
             assignment_keys: Vec::new(),
         };
-        let envelope = sealed(signer, "assignment-set", set.encode_to_vec());
+        let envelope = signed_envelope(signer, "assignment-set", set.encode_to_vec());
         vec![
-            encode(control_frame::Body::SetManifest(SetManifest { envelope: Some(envelope) })),
-            encode(control_frame::Body::SetPart(SetPart { version, index: 0, payload })),
+            encode_frame(control_frame::Body::SetManifest(SetManifest { envelope: Some(envelope) })),
+            encode_frame(control_frame::Body::SetPart(SetPart { version, index: 0, payload })),
         ]
     }
 }
 
 /// Returns a frame that asks `agent` to run confirmation checks.
-pub(crate) fn burst(signer: &SigningKey, agent: &SigningKey, order: BurstOrder) -> Vec<u8> {
+pub(crate) fn confirmation_frame(signer: &SigningKey, agent: &SigningKey, order: BurstOrder) -> Vec<u8> {
     let agent_id = Sha256::digest(agent.verifying_key().as_bytes()).to_vec().into();
     let order = BurstOrder { agent_id, ..order };
-    encode(control_frame::Body::Burst(sealed(signer, "burst-order", order.encode_to_vec())))
+    encode_frame(control_frame::Body::Burst(signed_envelope(signer, "burst-order", order.encode_to_vec())))
 }
 
 /// Returns a frame that requests a test run of an unsaved monitor.
-pub(crate) fn trial(signer: &SigningKey, agent: &SigningKey, order: TrialOrder) -> Vec<u8> {
+pub(crate) fn trial_frame(signer: &SigningKey, agent: &SigningKey, order: TrialOrder) -> Vec<u8> {
     let agent_id = Sha256::digest(agent.verifying_key().as_bytes()).to_vec().into();
     let order = TrialOrder { agent_id, ..order };
-    encode(control_frame::Body::Trial(sealed(signer, "trial-order", order.encode_to_vec())))
+    encode_frame(control_frame::Body::Trial(signed_envelope(signer, "trial-order", order.encode_to_vec())))
 }
 
 /// Returns a frame that requests a traceroute.
-pub(crate) fn trace(signer: &SigningKey, agent: &SigningKey, order: TraceOrder) -> Vec<u8> {
+pub(crate) fn trace_frame(signer: &SigningKey, agent: &SigningKey, order: TraceOrder) -> Vec<u8> {
     let agent_id = Sha256::digest(agent.verifying_key().as_bytes()).to_vec().into();
     let order = TraceOrder { agent_id, ..order };
-    encode(control_frame::Body::Trace(sealed(signer, "trace-order", order.encode_to_vec())))
+    encode_frame(control_frame::Body::Trace(signed_envelope(signer, "trace-order", order.encode_to_vec())))
 }
 
-fn sealed(signer: &SigningKey, kind: &str, payload: Vec<u8>) -> Envelope {
+fn signed_envelope(signer: &SigningKey, kind: &str, payload: Vec<u8>) -> Envelope {
     let message = [b"hyperverge/1/", kind.as_bytes(), b"\0", &payload].concat();
     Envelope {
         payload: payload.into(),
@@ -349,49 +349,49 @@ fn sealed(signer: &SigningKey, kind: &str, payload: Vec<u8>) -> Envelope {
 /// Returns the mock's current time, which is far ahead of the agent's clocks so that using the
 /// wrong clock is detected.
 pub(crate) fn now_ms() -> i64 {
-    let since = std::time::SystemTime::UNIX_EPOCH.elapsed().expect("after 1970");
-    since.as_millis() as i64 + 500_000_000
+    let since_epoch = std::time::SystemTime::UNIX_EPOCH.elapsed().expect("after 1970");
+    since_epoch.as_millis() as i64 + 500_000_000
 }
 
-fn take(state: &mut State, envelope: &Envelope, peer: &VerifyingKey) -> Vec<Vec<u8>> {
+fn handle_batch(state: &mut MockState, envelope: &Envelope, peer: &VerifyingKey) -> Vec<Vec<u8>> {
     let message = [b"hyperverge/1/result-batch\0", &envelope.payload[..]].concat();
     let signature = Signature::from_slice(&envelope.signature).expect("64 bytes");
     if peer.verify_strict(&message, &signature).is_err() {
-        state.wrong.push("signature".into());
+        state.violations.push("signature".into());
     }
 
     let batch = ResultBatch::decode(envelope.payload.clone()).expect("a batch");
     let key = (batch.lane, batch.number);
     state.arrivals.push(key);
-    let before = state.heard.entry(key).or_insert_with(|| envelope.payload.clone());
-    if *before != envelope.payload {
-        state.wrong.push(format!("{key:?} with other bytes"));
+    let first_payload = state.received_batches.entry(key).or_insert_with(|| envelope.payload.clone());
+    if *first_payload != envelope.payload {
+        state.violations.push(format!("{key:?} with other bytes"));
     }
 
-    let expected = state.next(batch.lane);
+    let expected = state.next_number(batch.lane);
     if batch.number > expected {
-        return vec![refusal_expecting(batch.lane, batch.number, expected)];
+        return vec![wrong_number_frame(batch.lane, batch.number, expected)];
     }
-    if state.deaf {
+    if state.ignore_batches {
         return vec![];
     }
 
-    let new = !state.batches.contains_key(&key);
+    let is_new = !state.stored_batches.contains_key(&key);
     let rows = batch.rows.len() as u32;
-    state.batches.entry(key).or_insert_with(|| envelope.payload.clone());
-    vec![encode(control_frame::Body::Acknowledged(BatchAcknowledged {
+    state.stored_batches.entry(key).or_insert_with(|| envelope.payload.clone());
+    vec![encode_frame(control_frame::Body::Acknowledged(BatchAcknowledged {
         lane: batch.lane,
         number: batch.number,
-        stored: if new { rows } else { 0 },
-        duplicates: if new { 0 } else { rows },
+        stored: if is_new { rows } else { 0 },
+        duplicates: if is_new { 0 } else { rows },
         refused: 0,
     }))]
 }
 
-fn refusal(code: RefusalCode, lane: i32, number: u64, fatal: bool) -> Vec<u8> {
+fn rejection_frame(code: RefusalCode, lane: i32, number: u64, fatal: bool) -> Vec<u8> {
     let message = "no".to_owned();
     let code = code.into();
-    encode(control_frame::Body::Refusal(Refusal {
+    encode_frame(control_frame::Body::Refusal(Refusal {
         code,
         message,
         lane,
@@ -401,9 +401,9 @@ fn refusal(code: RefusalCode, lane: i32, number: u64, fatal: bool) -> Vec<u8> {
     }))
 }
 
-fn refusal_expecting(lane: i32, number: u64, expected_number: u64) -> Vec<u8> {
+fn wrong_number_frame(lane: i32, number: u64, expected_number: u64) -> Vec<u8> {
     let code = RefusalCode::WrongNumber.into();
-    encode(control_frame::Body::Refusal(Refusal {
+    encode_frame(control_frame::Body::Refusal(Refusal {
         code,
         lane,
         number,
@@ -412,12 +412,12 @@ fn refusal_expecting(lane: i32, number: u64, expected_number: u64) -> Vec<u8> {
     }))
 }
 
-pub(crate) fn encode(body: control_frame::Body) -> Vec<u8> {
+pub(crate) fn encode_frame(body: control_frame::Body) -> Vec<u8> {
     let message = ControlFrame { body: Some(body) }.encode_to_vec();
     [&(message.len() as u32).to_be_bytes()[..], &message[..]].concat()
 }
 
-async fn read(recv: &mut RecvStream) -> Option<AgentFrame> {
+async fn read_frame(recv: &mut RecvStream) -> Option<AgentFrame> {
     let mut prefix = [0; 4];
     recv.read_exact(&mut prefix).await.ok()?;
     let mut body = vec![0; u32::from_be_bytes(prefix) as usize];

@@ -1,65 +1,65 @@
 //! Tests that kill or stop the agent binary. No sealed batch may be lost, no sequence number may be
 //! reused for different data, and every slot must be accounted for.
 
-use crate::link::agent::{Host, until};
-use crate::link::plane::{Plane, State, now_ms};
-use crate::link::world::refused;
+use crate::link::agent::{TestHost, wait_for};
+use crate::link::plane::{MockControlPlane, MockState, now_ms};
+use crate::link::world::closed_port_monitor;
 use hyperverge_protocol::wire::{Assignment, ResultBatch};
 use std::collections::BTreeSet;
 
 /// Asserts that every assigned slot up to `complete_through_ms` either has exactly one row or is
 /// reported as missed.
-fn every_slot_is_accounted_for(state: &State, assignment: &Assignment) {
-    assert_eq!(state.wrong, Vec::<String>::new());
+fn assert_all_slots_reported(state: &MockState, assignment: &Assignment) {
+    assert_eq!(state.violations, Vec::<String>::new());
     let monitor = u128::from_be_bytes(assignment.monitor_id[..].try_into().expect("16 bytes"));
-    let through = state.decoded().iter().filter_map(|b: &ResultBatch| b.complete_through_ms).max();
-    let last = (through.expect("said") - assignment.anchor_ms).div_euclid(1_000);
-    let (rows, missed) = state.accounted(monitor);
+    let complete_through_ms = state.decoded_batches().iter().filter_map(|batch: &ResultBatch| batch.complete_through_ms).max();
+    let last_slot = (complete_through_ms.expect("said") - assignment.anchor_ms).div_euclid(1_000);
+    let (rows, missed) = state.slot_coverage(monitor);
 
-    assert!(last > assignment.first_slot, "some time passed");
-    for slot in assignment.first_slot..=last {
+    assert!(last_slot > assignment.first_slot, "some time passed");
+    for slot in assignment.first_slot..=last_slot {
         match rows.get(&slot) {
-            Some(times) => assert_eq!(*times, 1, "slot {slot} has one row"),
+            Some(count) => assert_eq!(*count, 1, "slot {slot} has one row"),
             None => assert!(missed.contains(&slot), "slot {slot} is neither there nor missed"),
         }
     }
-    let both: Vec<_> = missed.iter().filter(|slot| rows.contains_key(slot)).collect();
-    assert_eq!(both, Vec::<&i64>::new(), "a slot with a row is not missed");
+    let double_reported: Vec<_> = missed.iter().filter(|slot| rows.contains_key(slot)).collect();
+    assert_eq!(double_reported, Vec::<&i64>::new(), "a slot with a row is not missed");
 }
 
 #[tokio::test(flavor = "multi_thread")]
-async fn what_was_sealed_before_a_kill_arrives_after_it() {
-    let plane = Plane::start();
-    let host = Host::enrolled(&plane).await;
-    let monitor = refused(1);
+async fn sealed_batches_are_delivered_after_crash() {
+    let server = MockControlPlane::start();
+    let host = TestHost::new_enrolled(&server).await;
+    let monitor = closed_port_monitor(1);
     {
-        let mut state = plane.state();
-        state.greeting = plane.set(&host.key(), 1, vec![monitor.clone()]);
-        state.deaf = true;
+        let mut state = server.state();
+        state.initial_frames = server.assignment_frames(&host.key(), 1, vec![monitor.clone()]);
+        state.ignore_batches = true;
     }
 
     let mut process = host.spawn();
-    plane.until("three batches", |state| state.heard.len() >= 3).await;
+    server.wait_until("three batches", |state| state.received_batches.len() >= 3).await;
     process.kill().await.expect("killed");
-    let sealed: BTreeSet<_> = plane.state().heard.keys().copied().collect();
+    let sealed: BTreeSet<_> = server.state().received_batches.keys().copied().collect();
 
-    plane.state().deaf = false;
+    server.state().ignore_batches = false;
     let mut process = host.spawn();
-    plane
-        .until("they are stored", |state| {
-            sealed.iter().all(|key| state.batches.contains_key(key)) && state.rows().len() >= 5
+    server
+        .wait_until("they are stored", |state| {
+            sealed.iter().all(|key| state.stored_batches.contains_key(key)) && state.rows().len() >= 5
         })
         .await;
-    let acknowledged = until("the log says so", async || {
-        host.log().lines().find(|line| line.contains("batch acknowledged")).map(str::to_owned)
+    let ack_log_line = wait_for("the log says so", async || {
+        host.read_log().lines().find(|line| line.contains("batch acknowledged")).map(str::to_owned)
     })
     .await;
     process.kill().await.expect("killed");
 
-    let state = plane.state();
-    every_slot_is_accounted_for(&state, &monitor);
+    let state = server.state();
+    assert_all_slots_reported(&state, &monitor);
     assert!(state.rows().values().all(|row| row.reason == "connect_refused"));
-    let event: serde_json::Value = serde_json::from_str(&acknowledged).expect("JSON");
+    let event: serde_json::Value = serde_json::from_str(&ack_log_line).expect("JSON");
     assert!(event["lane"].is_string() && event["number"].is_u64() && event["stored"].is_u64());
     let slots: Vec<(uuid::Uuid, u64, i64)> =
         serde_json::from_str(event["slots"].as_str().expect("text")).expect("JSON in it");
@@ -67,106 +67,106 @@ async fn what_was_sealed_before_a_kill_arrives_after_it() {
 }
 
 #[tokio::test(flavor = "multi_thread")]
-async fn an_agent_that_restarts_alone_keeps_probing() {
-    let plane = Plane::start();
-    let host = Host::enrolled(&plane).await;
-    let monitor = refused(1);
-    plane.state().greeting = plane.set(&host.key(), 4, vec![monitor.clone()]);
+async fn agent_keeps_checking_after_offline_restart() {
+    let server = MockControlPlane::start();
+    let host = TestHost::new_enrolled(&server).await;
+    let monitor = closed_port_monitor(1);
+    server.state().initial_frames = server.assignment_frames(&host.key(), 4, vec![monitor.clone()]);
     let mut process = host.spawn();
-    plane.until("rows", |state| state.rows().len() >= 2).await;
-    until("the clock is kept", async || {
+    server.wait_until("rows", |state| state.rows().len() >= 2).await;
+    wait_for("the clock is kept", async || {
         host.config.state_dir.join("clock.json").exists().then_some(())
     })
     .await;
 
-    plane.vanish();
+    server.go_offline();
     process.kill().await.expect("killed");
     let mut process = host.spawn();
-    let address = host.listens(2).await;
-    until("backlog", async || {
+    let address = host.wait_for_address(2).await;
+    wait_for("backlog", async || {
         let metrics = host.get(address, "/metrics").await;
         let line =
-            metrics.lines().find(|l| l.starts_with("agent_batches_sealed_total{lane=\"backlog\"}"));
-        line.and_then(|l| l.rsplit(' ').next()?.parse::<u64>().ok()).filter(|count| *count >= 3)
+            metrics.lines().find(|line| line.starts_with("agent_batches_sealed_total{lane=\"backlog\"}"));
+        line.and_then(|line| line.rsplit(' ').next()?.parse::<u64>().ok()).filter(|count| *count >= 3)
     })
     .await;
     assert!(host.get(address, "/ready").await.starts_with("HTTP/1.1 200"), "spooling is work");
 
-    plane.revive();
-    plane
-        .until("backlog and live rows", |state| {
-            let with_rows = |lane| {
-                state.decoded().iter().filter(|b| b.lane == lane && !b.rows.is_empty()).count()
+    server.go_online();
+    server
+        .wait_until("backlog and live rows", |state| {
+            let non_empty_batches = |lane| {
+                state.decoded_batches().iter().filter(|batch| batch.lane == lane && !batch.rows.is_empty()).count()
             };
-            with_rows(2) >= 2 && with_rows(1) >= 3
+            non_empty_batches(2) >= 2 && non_empty_batches(1) >= 3
         })
         .await;
     process.kill().await.expect("killed");
 
-    let state = plane.state();
-    every_slot_is_accounted_for(&state, &monitor);
-    assert!(state.decoded().iter().all(|batch| !batch.undated), "the same boot can date");
+    let state = server.state();
+    assert_all_slots_reported(&state, &monitor);
+    assert!(state.decoded_batches().iter().all(|batch| !batch.undated), "the same boot can date");
     assert_eq!(state.hellos.last().expect("came back").set_version, 4);
 }
 
 #[tokio::test(flavor = "multi_thread")]
-async fn a_boot_that_never_met_the_control_plane_dates_nothing() {
-    let plane = Plane::start();
-    let host = Host::enrolled(&plane).await;
-    let monitor = refused(1);
-    plane.state().greeting = plane.set(&host.key(), 4, vec![monitor.clone()]);
+async fn results_are_undated_after_offline_reboot() {
+    let server = MockControlPlane::start();
+    let host = TestHost::new_enrolled(&server).await;
+    let monitor = closed_port_monitor(1);
+    server.state().initial_frames = server.assignment_frames(&host.key(), 4, vec![monitor.clone()]);
     let mut process = host.spawn();
-    plane.until("rows", |state| state.rows().len() >= 2).await;
-    let clock = host.config.state_dir.join("clock.json");
-    until("the clock is kept", async || clock.exists().then_some(())).await;
-    plane.vanish();
+    server.wait_until("rows", |state| state.rows().len() >= 2).await;
+    let clock_file = host.config.state_dir.join("clock.json");
+    wait_for("the clock is kept", async || clock_file.exists().then_some(())).await;
+    server.go_offline();
     process.kill().await.expect("killed");
 
     // Simulate a reboot by assigning the saved clock offset to a different boot ID.
-    let saved = std::fs::read_to_string(&clock).expect("there");
+    let saved = std::fs::read_to_string(&clock_file).expect("there");
     let mut saved: serde_json::Value = serde_json::from_str(&saved).expect("JSON");
     saved["boot_id"] = vec![0u8; 16].into();
-    std::fs::write(&clock, saved.to_string()).expect("written");
+    std::fs::write(&clock_file, saved.to_string()).expect("written");
 
     let mut process = host.spawn();
-    let address = host.listens(2).await;
-    until("probes run", async || {
+    let address = host.wait_for_address(2).await;
+    wait_for("probes run", async || {
         let metrics = host.get(address, "/metrics").await;
-        let line = metrics.lines().find(|l| l.contains("checks_executed_total{outcome=\"fail\"}"));
-        line.and_then(|l| l.rsplit(' ').next()?.parse::<u64>().ok()).filter(|count| *count >= 3)
+        let line = metrics.lines().find(|line| line.contains("checks_executed_total{outcome=\"fail\"}"));
+        line.and_then(|line| line.rsplit(' ').next()?.parse::<u64>().ok()).filter(|count| *count >= 3)
     })
     .await;
 
-    plane.revive();
-    plane
-        .until("dated rows again", |state| {
-            let batches = state.decoded();
-            let undated: usize = batches.iter().filter(|b| b.undated).map(|b| b.rows.len()).sum();
-            let through = batches.iter().filter_map(|b| b.complete_through_ms).max();
-            undated >= 2
+    server.go_online();
+    server
+        .wait_until("dated rows again", |state| {
+            let batches = state.decoded_batches();
+            let undated_rows: usize = batches.iter().filter(|batch| batch.undated).map(|batch| batch.rows.len()).sum();
+            let complete_through_ms = batches.iter().filter_map(|batch| batch.complete_through_ms).max();
+            undated_rows >= 2
                 && state.hellos.len() >= 2
-                && through > Some(now_ms() - 3_000)
+                && complete_through_ms > Some(now_ms() - 3_000)
                 && state.rows().len() >= 7
         })
         .await;
     terminate(&mut process).await;
 
-    let state = plane.state();
-    assert_eq!(state.wrong, Vec::<String>::new());
+    let state = server.state();
+    assert_eq!(state.violations, Vec::<String>::new());
     let (undated, dated): (Vec<_>, Vec<_>) =
-        state.decoded().into_iter().partition(|batch| batch.undated);
-    assert!(undated.iter().all(|b| b.complete_through_ms.is_none() && b.missed.is_empty()));
-    let far = monitor.first_slot;
-    let slots = |batches: &[ResultBatch]| -> Vec<i64> {
-        batches.iter().flat_map(|b| &b.rows).map(|row| row.due_us / 1_000).collect()
+        state.decoded_batches().into_iter().partition(|batch| batch.undated);
+    assert!(undated.iter().all(|batch| batch.complete_through_ms.is_none() && batch.missed.is_empty()));
+    let first_slot = monitor.first_slot;
+    let due_times = |batches: &[ResultBatch]| -> Vec<i64> {
+        batches.iter().flat_map(|batch| &batch.rows).map(|row| row.due_us / 1_000).collect()
     };
-    assert!(slots(&undated).iter().all(|due_ms| *due_ms < monitor.anchor_ms), "boot time");
-    assert!(slots(&dated).iter().all(|due_ms| *due_ms >= monitor.anchor_ms + far * 1_000));
+    assert!(due_times(&undated).iter().all(|due_ms| *due_ms < monitor.anchor_ms), "boot time");
+    assert!(due_times(&dated).iter().all(|due_ms| *due_ms >= monitor.anchor_ms + first_slot * 1_000));
 
-    let mut batches = state.batches.clone();
-    batches.retain(|_, payload| !decode(payload).undated);
-    let known = State { batches, ..State::default() };
-    every_slot_is_accounted_for(&known, &monitor);
+    let mut stored_batches = state.stored_batches.clone();
+    stored_batches.retain(|_, payload| !decode(payload).undated);
+    let dated_state = MockState { stored_batches, ..MockState::default() };
+    assert_all_slots_reported(&dated_state, &monitor);
 }
 
 fn decode(payload: &bytes::Bytes) -> ResultBatch {
@@ -174,33 +174,33 @@ fn decode(payload: &bytes::Bytes) -> ResultBatch {
 }
 
 #[tokio::test(flavor = "multi_thread")]
-async fn killed_again_and_again() {
-    let plane = Plane::start();
-    let host = Host::enrolled(&plane).await;
-    let monitors = vec![refused(1), refused(2), refused(3)];
-    plane.state().greeting = plane.set(&host.key(), 1, monitors.clone());
+async fn repeated_crashes_lose_no_slots() {
+    let server = MockControlPlane::start();
+    let host = TestHost::new_enrolled(&server).await;
+    let monitors = vec![closed_port_monitor(1), closed_port_monitor(2), closed_port_monitor(3)];
+    server.state().initial_frames = server.assignment_frames(&host.key(), 1, monitors.clone());
     for round in 1..=6 {
         let mut process = host.spawn();
-        let before = plane.state().arrivals.len();
+        let initial_count = server.state().arrivals.len();
         // Vary the crash point by waiting for one, two or three more batches.
-        let after = before + 1 + round % 3;
-        plane.until("batches", |state| state.arrivals.len() >= after).await;
+        let target_count = initial_count + 1 + round % 3;
+        server.wait_until("batches", |state| state.arrivals.len() >= target_count).await;
         process.kill().await.expect("killed");
     }
 
     let mut process = host.spawn();
-    let before = plane.state().arrivals.len();
-    plane.until("the last round", |state| state.arrivals.len() >= before + 4).await;
+    let initial_count = server.state().arrivals.len();
+    server.wait_until("the last round", |state| state.arrivals.len() >= initial_count + 4).await;
     terminate(&mut process).await;
-    let state = plane.state();
-    monitors.iter().for_each(|monitor| every_slot_is_accounted_for(&state, monitor));
-    assert_eq!(state.goodbyes, 1);
+    let state = server.state();
+    monitors.iter().for_each(|monitor| assert_all_slots_reported(&state, monitor));
+    assert_eq!(state.goodbye_count, 1);
 }
 
 /// Sends SIGTERM and asserts that the process exits successfully.
 async fn terminate(process: &mut tokio::process::Child) {
-    let id = rustix::process::Pid::from_raw(process.id().expect("runs") as i32).expect("a pid");
-    rustix::process::kill_process(id, rustix::process::Signal::TERM).expect("sent");
+    let pid = rustix::process::Pid::from_raw(process.id().expect("runs") as i32).expect("a pid");
+    rustix::process::kill_process(pid, rustix::process::Signal::TERM).expect("sent");
     let status = tokio::time::timeout(std::time::Duration::from_secs(15), process.wait()).await;
     assert!(status.expect("in time").expect("waited for").success());
 }

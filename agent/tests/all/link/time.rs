@@ -1,7 +1,7 @@
 //! Tests that the prober uses the control plane's time rather than the host's clock.
 
-use crate::link::agent::{Host, until};
-use crate::link::plane::{Plane, now_ms};
+use crate::link::agent::{TestHost, wait_for};
+use crate::link::plane::{MockControlPlane, now_ms};
 use hyperverge_agent::clock;
 use hyperverge_agent::probe::CheckId;
 use hyperverge_agent::runner::Prober;
@@ -11,14 +11,14 @@ use std::sync::{Arc, Mutex};
 
 /// A prober that records the control plane time, in milliseconds, when it receives a clock offset.
 #[derive(Default)]
-struct Told(Mutex<Option<i64>>);
+struct ClockRecorder(Mutex<Option<i64>>);
 
-impl Prober for Told {
+impl Prober for ClockRecorder {
     type Prepared = ();
 
     fn prepare(&self, _: &MonitorSpec) {}
 
-    fn handle_offset(&self, offset_us: i64) {
+    fn set_clock_offset(&self, offset_us: i64) {
         *self.0.lock().expect("the note") = Some((clock::boot_us() + offset_us) / 1_000);
     }
 
@@ -28,19 +28,19 @@ impl Prober for Told {
 }
 
 #[tokio::test(flavor = "multi_thread")]
-async fn the_prober_learns_the_time_in_a_session_and_at_a_restart() {
-    let plane = Plane::start();
-    let host = Host::enrolled(&plane).await;
-    let is_right = |told: i64| assert!((told - now_ms()).abs() < 10_000, "{told}");
-    let told = Arc::new(Told::default());
-    let running = host.run_with(Arc::clone(&told));
-    is_right(until("a sample", async || *told.0.lock().expect("the note")).await);
-    running.stop().await;
+async fn prober_receives_clock_offset_on_connect_and_restart() {
+    let server = MockControlPlane::start();
+    let host = TestHost::new_enrolled(&server).await;
+    let assert_synchronised = |time_ms: i64| assert!((time_ms - now_ms()).abs() < 10_000, "{time_ms}");
+    let recorder = Arc::new(ClockRecorder::default());
+    let agent = host.run_with(Arc::clone(&recorder));
+    assert_synchronised(wait_for("a sample", async || *recorder.0.lock().expect("the note")).await);
+    agent.stop().await;
 
     // After a restart within the same boot, the saved offset is used without connecting.
-    plane.vanish();
-    let told = Arc::new(Told::default());
-    let running = host.run_with(Arc::clone(&told));
-    is_right(until("the kept offset", async || *told.0.lock().expect("the note")).await);
-    running.stop().await;
+    server.go_offline();
+    let recorder = Arc::new(ClockRecorder::default());
+    let agent = host.run_with(Arc::clone(&recorder));
+    assert_synchronised(wait_for("the kept offset", async || *recorder.0.lock().expect("the note")).await);
+    agent.stop().await;
 }

@@ -1,7 +1,7 @@
 //! Tests that the agent binary trusts CAs from `[tls] ca_file` and from the system trust store.
 
-use crate::link::agent::Host;
-use crate::link::plane::Plane;
+use crate::link::agent::TestHost;
+use crate::link::plane::MockControlPlane;
 use crate::link::world::monitor;
 use hyperverge_protocol::wire::Outcome;
 use rcgen::{BasicConstraints, CertificateParams, CertifiedIssuer, DnType, IsCa, KeyPair};
@@ -13,7 +13,7 @@ use tokio::io::{AsyncReadExt, AsyncWriteExt};
 use tokio::net::TcpListener;
 use tokio_rustls::TlsAcceptor;
 
-fn authority(name: &str) -> CertifiedIssuer<'static, KeyPair> {
+fn new_ca(name: &str) -> CertifiedIssuer<'static, KeyPair> {
     let mut params = CertificateParams::default();
     params.is_ca = IsCa::Ca(BasicConstraints::Unconstrained);
     params.distinguished_name.push(DnType::CommonName, name);
@@ -21,11 +21,11 @@ fn authority(name: &str) -> CertifiedIssuer<'static, KeyPair> {
 }
 
 /// Starts an HTTPS server for `localhost` with a certificate issued by `ca`, and returns its port.
-async fn serve(authority: &CertifiedIssuer<'static, KeyPair>) -> u16 {
+async fn serve(ca: &CertifiedIssuer<'static, KeyPair>) -> u16 {
     let key = KeyPair::generate().expect("a key");
     let mut params = CertificateParams::new(["localhost".to_owned()]).expect("a name");
     params.distinguished_name.push(DnType::CommonName, "localhost");
-    let leaf = params.signed_by(&key, authority).expect("a certificate");
+    let leaf = params.signed_by(&key, ca).expect("a certificate");
     let key = PrivateKeyDer::from(PrivatePkcs8KeyDer::from(key.serialize_der()));
 
     let provider = Arc::new(rustls::crypto::ring::default_provider());
@@ -53,18 +53,18 @@ async fn serve(authority: &CertifiedIssuer<'static, KeyPair>) -> u16 {
 }
 
 #[tokio::test(flavor = "multi_thread")]
-async fn a_private_authority_is_trusted_by_file_and_by_the_hosts_store() {
-    let (ours, strangers) = (authority("The Company"), authority("A Stranger"));
-    let target = format!("https://localhost:{}/", serve(&ours).await);
-    for (variable, trusted) in [
-        ("HYPERVERGE_TLS__CA_FILE", &ours),
-        ("SSL_CERT_FILE", &ours),
-        ("HYPERVERGE_TLS__CA_FILE", &strangers),
+async fn private_ca_is_trusted_via_ca_file_or_system_store() {
+    let (server_ca, other_ca) = (new_ca("The Company"), new_ca("A Stranger"));
+    let target = format!("https://localhost:{}/", serve(&server_ca).await);
+    for (env_var, trusted_ca) in [
+        ("HYPERVERGE_TLS__CA_FILE", &server_ca),
+        ("SSL_CERT_FILE", &server_ca),
+        ("HYPERVERGE_TLS__CA_FILE", &other_ca),
     ] {
-        let plane = Plane::start();
-        let host = Host::enrolled(&plane).await;
-        plane.state().greeting = plane.set(&host.key(), 1, vec![monitor(1, "page", &target)]);
-        let write = |name: &str, pem: String| -> PathBuf {
+        let server = MockControlPlane::start();
+        let host = TestHost::new_enrolled(&server).await;
+        server.state().initial_frames = server.assignment_frames(&host.key(), 1, vec![monitor(1, "page", &target)]);
+        let write_pem = |name: &str, pem: String| -> PathBuf {
             let path = host.dir.path().join(name);
             std::fs::write(&path, pem).expect("written");
             path
@@ -72,16 +72,16 @@ async fn a_private_authority_is_trusted_by_file_and_by_the_hosts_store() {
         let process = host
             .command()
             .env_remove("SSL_CERT_DIR")
-            .env("SSL_CERT_FILE", write("strangers.pem", strangers.pem()))
-            .env(variable, write("trusted.pem", trusted.pem()))
+            .env("SSL_CERT_FILE", write_pem("strangers.pem", other_ca.pem()))
+            .env(env_var, write_pem("trusted.pem", trusted_ca.pem()))
             .stderr(Stdio::null())
             .spawn();
-        let _running = process.expect("starts");
+        let _child = process.expect("starts");
 
-        plane.until("a result", |state| !state.rows().is_empty()).await;
-        let (_, row) = plane.state().rows().pop_first().expect("a row");
-        if std::ptr::eq(trusted, &ours) {
-            assert_eq!(row.outcome, Outcome::Ok as i32, "{variable}: {}", row.message);
+        server.wait_until("a result", |state| !state.rows().is_empty()).await;
+        let (_, row) = server.state().rows().pop_first().expect("a row");
+        if std::ptr::eq(trusted_ca, &server_ca) {
+            assert_eq!(row.outcome, Outcome::Ok as i32, "{env_var}: {}", row.message);
         } else {
             assert_eq!(row.reason, "tls_incomplete_chain");
             let remedy = "\"The Company\", which the server did not send and the agent does not have; \

@@ -21,12 +21,12 @@ pub(crate) fn monitor(id: u128, name: &str, target: &str) -> Assignment {
 }
 
 /// Returns a monitor for which the fake prober always succeeds.
-pub(crate) fn good(id: u128) -> Assignment {
+pub(crate) fn healthy_monitor(id: u128) -> Assignment {
     monitor(id, "good", "https://example.com/")
 }
 
 /// Returns a monitor whose target immediately refuses connections, for tests that use the real
 /// prober.
-pub(crate) fn refused(id: u128) -> Assignment {
+pub(crate) fn closed_port_monitor(id: u128) -> Assignment {
     monitor(id, "refused", "http://127.0.0.1:1/")
 }

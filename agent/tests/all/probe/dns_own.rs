@@ -1,8 +1,8 @@
 //! Tests for DNS monitors that don't specify a server, and so use the host's name servers.
 
-use crate::probe::dns::{asking, check_with, deaf, facts, good, good_framed, monitor};
-use crate::probe::name_server::{NameServer, answer, framed};
-use crate::support::serving::{check_id, context_with, egress, ended, failed};
+use crate::probe::dns::{server_options, check_with, closed_port, dns_facts, valid_udp_response, valid_tcp_response, monitor};
+use crate::probe::name_server::{NameServer, dns_response, length_prefixed};
+use crate::support::serving::{check_id, context_with, egress_policy, assert_outcome, assert_failed};
 use hickory_resolver::proto::op::{Message, ResponseCode};
 use hickory_resolver::proto::rr::rdata::{A, AAAA, CNAME, PTR};
 use hickory_resolver::proto::rr::{Name, RData, Record};
@@ -13,62 +13,62 @@ use serde_json::{Value, json};
 use std::net::SocketAddr;
 use std::time::Duration;
 
-fn own(servers: &[SocketAddr]) -> ProbeSettings {
+fn with_system_servers(servers: &[SocketAddr]) -> ProbeSettings {
     ProbeSettings {
         // The policy excludes the name servers' addresses, because the host's servers are exempt
         // from it.
-        egress: egress(&["192.0.2.0/24"]),
+        egress: egress_policy(&["192.0.2.0/24"]),
         name_servers: Some(NameServers::new(servers.to_vec())),
         ..ProbeSettings::default()
     }
 }
 
-fn asks_about_root(asked: &[u8]) -> bool {
-    Message::from_vec(asked).expect("a question").queries[0].name().is_root()
+fn is_root_query(query: &[u8]) -> bool {
+    Message::from_vec(query).expect("a question").queries[0].name().is_root()
 }
 
 /// Builds a response with the given code and no records.
-fn failing(asked: &[u8], code: ResponseCode) -> Vec<Vec<u8>> {
-    vec![answer(asked, |message| {
+fn error_response(query: &[u8], code: ResponseCode) -> Vec<Vec<u8>> {
+    vec![dns_response(query, |message| {
         message.answers.clear();
         message.metadata.response_code = code;
     })]
 }
 
 #[tokio::test]
-async fn the_hosts_own_servers_are_asked_in_turn() {
-    let server = NameServer::new(good, good_framed).await;
+async fn system_servers_are_tried_in_order() {
+    let server = NameServer::new(valid_udp_response, valid_tcp_response).await;
     let silent = NameServer::udp(|_: &[u8]| Vec::new()).await;
-    let (gone, _held) = deaf();
+    let (closed, _socket) = closed_port();
     for transport in ["udp", "tcp"] {
-        let how = json!({ "dns": { "transport": transport }, "timeout": "2s" });
-        let seen = check_with(own(&[gone, server.address]), how.clone()).await;
-        ended(&seen, Outcome::Ok, None);
-        assert_eq!(seen.address, Some(server.address));
-        let seen = check_with(own(&[gone]), how.clone()).await;
-        ended(&seen, Outcome::Unsupported, Some(Reason::AgentFault));
-        let seen = check_with(own(&[]), how.clone()).await;
-        ended(&seen, Outcome::Unsupported, Some(Reason::AgentFault));
+        let overrides = json!({ "dns": { "transport": transport }, "timeout": "2s" });
+        let observation = check_with(with_system_servers(&[closed, server.address]), overrides.clone()).await;
+        assert_outcome(&observation, Outcome::Ok, None);
+        assert_eq!(observation.address, Some(server.address));
+        let observation = check_with(with_system_servers(&[closed]), overrides.clone()).await;
+        assert_outcome(&observation, Outcome::Unsupported, Some(Reason::AgentFault));
+        let observation = check_with(with_system_servers(&[]), overrides.clone()).await;
+        assert_outcome(&observation, Outcome::Unsupported, Some(Reason::AgentFault));
     }
 
-    let seen = check_with(own(&[silent.address, server.address]), json!({ "timeout": "3s" })).await;
-    ended(&seen, Outcome::Ok, None);
-    assert_eq!(seen.address, Some(server.address));
-    let seen =
-        check_with(own(&[silent.address, silent.address]), json!({ "timeout": "500ms" })).await;
-    ended(&seen, Outcome::Unsupported, Some(Reason::AgentFault));
+    let observation = check_with(with_system_servers(&[silent.address, server.address]), json!({ "timeout": "3s" })).await;
+    assert_outcome(&observation, Outcome::Ok, None);
+    assert_eq!(observation.address, Some(server.address));
+    let observation =
+        check_with(with_system_servers(&[silent.address, silent.address]), json!({ "timeout": "500ms" })).await;
+    assert_outcome(&observation, Outcome::Unsupported, Some(Reason::AgentFault));
 
     let only_v6 = json!({ "network": { "family": "ipv6" } });
-    let seen = check_with(own(&[server.address]), only_v6).await;
-    ended(&seen, Outcome::Unsupported, Some(Reason::AgentFault));
+    let observation = check_with(with_system_servers(&[server.address]), only_v6).await;
+    assert_outcome(&observation, Outcome::Unsupported, Some(Reason::AgentFault));
 }
 
 #[tokio::test]
-async fn own_servers_that_answer_others_are_silent_about_this_name() {
+async fn timeout_is_target_failure_when_system_servers_are_healthy() {
     let server =
         NameServer::udp(
-            |question: &[u8]| {
-                if asks_about_root(question) { good(question) } else { Vec::new() }
+            |query: &[u8]| {
+                if is_root_query(query) { valid_udp_response(query) } else { Vec::new() }
             },
         )
         .await;
@@ -77,20 +77,20 @@ async fn own_servers_that_answer_others_are_silent_about_this_name() {
         ..ProbeSettings::default()
     });
     let spec = monitor(json!({ "timeout": "2s" }));
-    failed(&probe::run(&context, &spec, &check_id()).await, Reason::DnsTimeout);
+    assert_failed(&probe::run(&context, &spec, &check_id()).await, Reason::DnsTimeout);
 }
 
 #[tokio::test]
-async fn own_servers_that_serve_nobody_accuse_no_target() {
+async fn broken_system_servers_are_reported_as_agent_fault() {
     for code in [ResponseCode::Refused, ResponseCode::ServFail] {
-        let useless = NameServer::udp(move |asked: &[u8]| failing(asked, code)).await;
-        let well = NameServer::udp(good).await;
+        let broken = NameServer::udp(move |query: &[u8]| error_response(query, code)).await;
+        let healthy = NameServer::udp(valid_udp_response).await;
         // A healthy second server must not hide that the responding server is broken.
-        for servers in [vec![useless.address], vec![useless.address, well.address]] {
+        for servers in [vec![broken.address], vec![broken.address, healthy.address]] {
             for expect in [json!({}), json!({ "rcode": [code_name(code)] })] {
-                let seen = check_with(own(&servers), json!({ "expect": expect })).await;
-                ended(&seen, Outcome::Unsupported, Some(Reason::AgentFault));
-                assert!(seen.details.is_none() && seen.sample.is_empty(), "{seen:?}");
+                let observation = check_with(with_system_servers(&servers), json!({ "expect": expect })).await;
+                assert_outcome(&observation, Outcome::Unsupported, Some(Reason::AgentFault));
+                assert!(observation.details.is_none() && observation.sample.is_empty(), "{observation:?}");
             }
         }
     }
@@ -101,96 +101,96 @@ fn code_name(code: ResponseCode) -> &'static str {
 }
 
 #[tokio::test]
-async fn own_servers_that_serve_others_accuse_the_one_name() {
+async fn error_rcode_is_target_failure_when_system_servers_are_healthy() {
     for (code, reason) in
         [(ResponseCode::Refused, Reason::DnsRefused), (ResponseCode::ServFail, Reason::DnsServfail)]
     {
-        let server = NameServer::udp(move |asked: &[u8]| {
-            if asks_about_root(asked) { good(asked) } else { failing(asked, code) }
+        let server = NameServer::udp(move |query: &[u8]| {
+            if is_root_query(query) { valid_udp_response(query) } else { error_response(query, code) }
         })
         .await;
-        failed(&check_with(own(&[server.address]), json!({})).await, reason);
+        assert_failed(&check_with(with_system_servers(&[server.address]), json!({})).await, reason);
         let expected = json!({ "expect": { "rcode": [code_name(code)] } });
-        ended(&check_with(own(&[server.address]), expected).await, Outcome::Ok, None);
+        assert_outcome(&check_with(with_system_servers(&[server.address]), expected).await, Outcome::Ok, None);
     }
 }
 
 #[tokio::test]
-async fn a_doubt_about_own_servers_ends_with_the_check() {
-    let server = NameServer::udp(|asked: &[u8]| {
-        if asks_about_root(asked) { Vec::new() } else { failing(asked, ResponseCode::Refused) }
+async fn system_server_health_query_respects_check_timeout() {
+    let server = NameServer::udp(|query: &[u8]| {
+        if is_root_query(query) { Vec::new() } else { error_response(query, ResponseCode::Refused) }
     })
     .await;
-    let check = check_with(own(&[server.address]), json!({ "timeout": "300ms" }));
+    let check = check_with(with_system_servers(&[server.address]), json!({ "timeout": "300ms" }));
     // One second is shorter than the health query's own timeout.
-    let seen = tokio::time::timeout(Duration::from_secs(1), check).await.expect("an end");
-    ended(&seen, Outcome::Unsupported, Some(Reason::AgentFault));
+    let observation = tokio::time::timeout(Duration::from_secs(1), check).await.expect("an end");
+    assert_outcome(&observation, Outcome::Unsupported, Some(Reason::AgentFault));
 }
 
 /// Asserts that the check was denied by policy and reveals nothing from the DNS response.
-fn tells_nothing(seen: &Observation) {
-    ended(seen, Outcome::Policy, Some(Reason::PolicyAddress));
-    assert!(seen.details.is_none() && seen.sample.is_empty() && seen.body_bytes == 0, "{seen:?}");
-    assert!(seen.address.is_none() && !seen.message.contains("10.9."), "{seen:?}");
-    assert!(!seen.message.contains("fd00") && !seen.message.contains("inside"), "{seen:?}");
+fn assert_denied_without_leak(observation: &Observation) {
+    assert_outcome(observation, Outcome::Policy, Some(Reason::PolicyAddress));
+    assert!(observation.details.is_none() && observation.sample.is_empty() && observation.body_bytes == 0, "{observation:?}");
+    assert!(observation.address.is_none() && !observation.message.contains("10.9."), "{observation:?}");
+    assert!(!observation.message.contains("fd00") && !observation.message.contains("inside"), "{observation:?}");
 }
 
 #[tokio::test]
-async fn an_address_that_may_not_be_checked_is_not_told() {
+async fn denied_addresses_are_not_disclosed() {
     type Records = fn(&Name) -> Vec<Record>;
-    let ways: [(&str, &str, Records); 4] = [
-        ("an address", "A", |name| vec![v4(name, 10)]),
-        ("one of two", "A", |name| vec![v4(name, 192), v4(name, 10)]),
+    let cases: [(&str, &str, Records); 4] = [
+        ("an address", "A", |name| vec![a_record(name, 10)]),
+        ("one of two", "A", |name| vec![a_record(name, 192), a_record(name, 10)]),
         ("another family", "AAAA", |name| {
             let address = RData::AAAA(AAAA("fd00::1".parse().expect("an address")));
             vec![Record::from_rdata(name.clone(), 60, address)]
         }),
         ("behind an alias", "A", |name| {
-            let inside = Name::from_ascii("inside.test.").expect("a name");
-            let alias = RData::CNAME(CNAME(inside.clone()));
-            vec![Record::from_rdata(name.clone(), 60, alias), v4(&inside, 10)]
+            let internal_name = Name::from_ascii("inside.test.").expect("a name");
+            let alias = RData::CNAME(CNAME(internal_name.clone()));
+            vec![Record::from_rdata(name.clone(), 60, alias), a_record(&internal_name, 10)]
         }),
     ];
 
-    for (what, record, records) in ways {
-        let says = move |asked: &[u8]| {
-            answer(asked, |message| message.answers = records(message.queries[0].name()))
+    for (case, record_type, records) in cases {
+        let respond = move |query: &[u8]| {
+            dns_response(query, |message| message.answers = records(message.queries[0].name()))
         };
         let server = NameServer::new(
-            move |asked: &[u8]| vec![says(asked)],
-            move |asked: &[u8]| vec![framed(&says(asked))],
+            move |query: &[u8]| vec![respond(query)],
+            move |query: &[u8]| vec![length_prefixed(&respond(query))],
         )
         .await;
         for transport in ["udp", "tcp"] {
-            for more in [json!({}), json!({ "expect": { "answers_only": true } })] {
-                let mut more: Value = more;
-                more["dns"] = json!({ "record": record, "transport": transport });
-                println!("{what} over {transport}: {more}");
-                tells_nothing(&check_with(own(&[server.address]), more.clone()).await);
-                more["invert"] = json!(true);
-                tells_nothing(&check_with(own(&[server.address]), more).await);
+            for overrides in [json!({}), json!({ "expect": { "answers_only": true } })] {
+                let mut overrides: Value = overrides;
+                overrides["dns"] = json!({ "record": record_type, "transport": transport });
+                println!("{case} over {transport}: {overrides}");
+                assert_denied_without_leak(&check_with(with_system_servers(&[server.address]), overrides.clone()).await);
+                overrides["invert"] = json!(true);
+                assert_denied_without_leak(&check_with(with_system_servers(&[server.address]), overrides).await);
             }
         }
 
         // Answers aren't filtered if the monitor explicitly queries a server that the policy
         // allows.
-        let mut named = asking(server.address, "udp");
-        named["dns"]["record"] = json!(record);
-        let seen = check_with(crate::support::serving::loopback(), named).await;
-        ended(&seen, Outcome::Ok, None);
-        assert!(!facts(&seen).answers.is_empty(), "{seen:?}");
+        let mut explicit_server = server_options(server.address, "udp");
+        explicit_server["dns"]["record"] = json!(record_type);
+        let observation = check_with(crate::support::serving::loopback_settings(), explicit_server).await;
+        assert_outcome(&observation, Outcome::Ok, None);
+        assert!(!dns_facts(&observation).answers.is_empty(), "{observation:?}");
     }
 }
 
-fn v4(owner: &Name, first: u8) -> Record {
-    let rest = if first == 10 { (9, 8, 7) } else { (0, 2, 1) };
-    Record::from_rdata(owner.clone(), 60, RData::A(A::new(first, rest.0, rest.1, rest.2)))
+fn a_record(owner: &Name, first_octet: u8) -> Record {
+    let rest = if first_octet == 10 { (9, 8, 7) } else { (0, 2, 1) };
+    Record::from_rdata(owner.clone(), 60, RData::A(A::new(first_octet, rest.0, rest.1, rest.2)))
 }
 
 #[tokio::test]
-async fn whose_an_address_is_that_may_not_be_checked_is_not_asked() {
-    let server = NameServer::udp(|asked: &[u8]| {
-        vec![answer(asked, |message| {
+async fn reverse_lookup_of_denied_address_is_rejected() {
+    let server = NameServer::udp(|query: &[u8]| {
+        vec![dns_response(query, |message| {
             let owner = message.queries[0].name().clone();
             let host = Name::from_ascii("inside.test.").expect("a name");
             message.answers = vec![Record::from_rdata(owner, 60, RData::PTR(PTR(host)))];
@@ -198,15 +198,15 @@ async fn whose_an_address_is_that_may_not_be_checked_is_not_asked() {
     })
     .await;
 
-    let ask = |target: &str| json!({ "target": target, "dns": { "record": "PTR" } });
+    let ptr_monitor = |target: &str| json!({ "target": target, "dns": { "record": "PTR" } });
     for target in ["10.9.8.7", "fd00::1", "7.8.9.10.in-addr.arpa", "7.8.9.10.IN-ADDR.ARPA."] {
-        let seen = check_with(own(&[server.address]), ask(target)).await;
-        ended(&seen, Outcome::Policy, Some(Reason::PolicyAddress));
-        assert!(seen.details.is_none() && seen.address.is_none(), "{seen:?}");
+        let observation = check_with(with_system_servers(&[server.address]), ptr_monitor(target)).await;
+        assert_outcome(&observation, Outcome::Policy, Some(Reason::PolicyAddress));
+        assert!(observation.details.is_none() && observation.address.is_none(), "{observation:?}");
     }
     for target in ["192.0.2.1", "1.2.0.192.in-addr.arpa"] {
-        let seen = check_with(own(&[server.address]), ask(target)).await;
-        ended(&seen, Outcome::Ok, None);
-        assert_eq!(facts(&seen).answers, ["inside.test."]);
+        let observation = check_with(with_system_servers(&[server.address]), ptr_monitor(target)).await;
+        assert_outcome(&observation, Outcome::Ok, None);
+        assert_eq!(dns_facts(&observation).answers, ["inside.test."]);
     }
 }

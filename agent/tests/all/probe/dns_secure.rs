@@ -1,10 +1,10 @@
 //! Tests the DNS probe over TLS, HTTPS and QUIC against misbehaving servers.
 
-use crate::probe::name_server::{answer, framed};
-use crate::probe::tls::https;
-use crate::support::certificates::{Authority, params};
+use crate::probe::name_server::{dns_response, length_prefixed};
+use crate::probe::tls::https_server;
+use crate::support::certificates::{TestCa, leaf_params};
 use crate::support::serving::{
-    Server, check_id, context_with, ended, failed, loopback, ok, trusted,
+    Server, check_id, context_with, assert_outcome, assert_failed, loopback_settings, ok_response, roots_with_pem,
 };
 use bytes::Bytes;
 use hickory_resolver::proto::rr::rdata::TXT;
@@ -30,69 +30,69 @@ const HOST: &str = "127.0.0.1";
 
 /// How the mock server responds to a query.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
-enum Manner {
-    Good,
+enum Behaviour {
+    Valid,
     /// Responds with the answer to a different query.
-    Wrong,
+    WrongQuestion,
     Garbage,
     /// Closes the connection without responding.
-    Leaves,
+    Close,
     /// Closes the connection partway through the response.
-    LeavesWithin,
-    Hangs,
-    HangsWithin,
+    CloseMidResponse,
+    Hang,
+    HangMidResponse,
     /// Responds with a TXT record instead of an address.
-    Text,
+    TxtRecord,
     /// Returns HTTP 404 (DNS over HTTPS only).
     NotFound,
     /// Returns the content type `text/html` (DNS over HTTPS only).
-    Page,
+    WrongContentType,
 }
 
-impl Manner {
+impl Behaviour {
     /// Returns the response to `query`, or `None` if nothing should be sent.
-    fn says(self, asked: &[u8]) -> Option<Vec<u8>> {
+    fn response_to(self, query: &[u8]) -> Option<Vec<u8>> {
         match self {
-            Self::Leaves | Self::Hangs => None,
+            Self::Close | Self::Hang => None,
             Self::Garbage => Some(vec![0xff; 40]),
-            Self::Wrong => Some(answer(asked, |message| {
+            Self::WrongQuestion => Some(dns_response(query, |message| {
                 message.queries[0].set_name("other.test.".parse().expect("a name"));
             })),
-            Self::Text => Some(answer(asked, |message| {
+            Self::TxtRecord => Some(dns_response(query, |message| {
                 let owner = message.queries[0].name().clone();
                 let text = RData::TXT(TXT::new(vec!["v=1".to_owned()]));
                 message.answers = vec![Record::from_rdata(owner, 77, text)];
             })),
-            _ => Some(answer(asked, |_| {})),
+            _ => Some(dns_response(query, |_| {})),
         }
     }
 
     /// Returns the prefix of `bytes` that the server should send.
-    fn part(self, bytes: &[u8]) -> &[u8] {
+    fn bytes_to_send(self, bytes: &[u8]) -> &[u8] {
         match self {
-            Self::LeavesWithin | Self::HangsWithin => &bytes[..bytes.len() - 5],
+            Self::CloseMidResponse | Self::HangMidResponse => &bytes[..bytes.len() - 5],
             _ => bytes,
         }
     }
 
-    fn hangs(self) -> bool {
-        matches!(self, Self::Hangs | Self::HangsWithin)
+    fn should_hang(self) -> bool {
+        matches!(self, Self::Hang | Self::HangMidResponse)
     }
 }
 
-async fn check(address: SocketAddr, transport: &str, manner: Option<Manner>) -> Observation {
-    check_trusting(&Authority::new(), address, transport, manner).await
+async fn check(address: SocketAddr, transport: &str, behaviour: Option<Behaviour>) -> Observation {
+    check_with_ca(&TestCa::new(), address, transport, behaviour).await
 }
 
 /// Runs a check that trusts `ca`, using a short timeout if the server is expected to hang.
-async fn check_trusting(
-    authority: &Authority,
+async fn check_with_ca(
+    ca: &TestCa,
     address: SocketAddr,
     transport: &str,
-    manner: Option<Manner>,
+    behaviour: Option<Behaviour>,
 ) -> Observation {
-    let settings = ProbeSettings { roots: trusted(&authority.pem()), ..loopback() };
-    let timeout = if manner.is_none_or(Manner::hangs) { "2s" } else { "10s" };
+    let settings = ProbeSettings { roots: roots_with_pem(&ca.pem()), ..loopback_settings() };
+    let timeout = if behaviour.is_none_or(Behaviour::should_hang) { "2s" } else { "10s" };
     let spec = json!({
         "name": "a", "kind": "dns", "target": "www.example.test", "timeout": timeout,
         "dns": { "server": address.to_string(), "transport": transport },
@@ -102,16 +102,16 @@ async fn check_trusting(
 }
 
 /// Starts a TLS server that handles each connection with `serve`.
-async fn secure<F>(
-    authority: &Authority,
+async fn start_tls_server<F>(
+    ca: &TestCa,
     serve: impl Fn(TlsStream<TcpStream>) -> F + Send + Sync + 'static,
 ) -> Server
 where
     F: Future<Output = ()> + Send + 'static,
 {
-    let acceptor: TlsAcceptor = authority.acceptor(&[HOST]);
+    let acceptor: TlsAcceptor = ca.acceptor(&[HOST]);
     let serve = Arc::new(serve);
-    Server::raw(move |stream| {
+    Server::spawn(move |stream| {
         let (acceptor, serve) = (acceptor.clone(), Arc::clone(&serve));
         async move {
             if let Ok(stream) = acceptor.accept(stream).await {
@@ -122,39 +122,39 @@ where
     .await
 }
 
-async fn over_tls(authority: &Authority, manner: Manner) -> Server {
-    secure(authority, move |mut stream| async move {
+async fn start_dot_server(ca: &TestCa, behaviour: Behaviour) -> Server {
+    start_tls_server(ca, move |mut stream| async move {
         let Ok(length) = stream.read_u16().await else { return };
-        let mut asked = vec![0; length.into()];
-        drop(stream.read_exact(&mut asked).await);
-        if let Some(answer) = manner.says(&asked) {
-            drop(stream.write_all(manner.part(&framed(&answer))).await);
+        let mut query = vec![0; length.into()];
+        drop(stream.read_exact(&mut query).await);
+        if let Some(reply) = behaviour.response_to(&query) {
+            drop(stream.write_all(behaviour.bytes_to_send(&length_prefixed(&reply))).await);
             drop(stream.flush().await);
         }
-        if manner.hangs() {
+        if behaviour.should_hang() {
             pending::<()>().await;
         }
     })
     .await
 }
 
-async fn over_https(authority: &Authority, manner: Manner) -> Server {
-    secure(authority, move |stream| async move {
+async fn start_doh_server(ca: &TestCa, behaviour: Behaviour) -> Server {
+    start_tls_server(ca, move |stream| async move {
         let Ok(mut connection) = h2::server::handshake(stream).await else { return };
         while let Some(Ok((request, mut respond))) = connection.accept().await {
             tokio::spawn(async move {
                 let (head, mut body) = request.into_parts();
                 assert_eq!((head.method.as_str(), head.uri.path()), ("POST", "/dns-query"));
                 assert_eq!(head.headers["content-type"], "application/dns-message");
-                let asked = body.data().await.expect("a question").expect("a question");
+                let query = body.data().await.expect("a question").expect("a question");
 
-                let (status, media_type) = match manner {
-                    Manner::NotFound => (404, "text/plain"),
-                    Manner::Page => (200, "text/html"),
+                let (status, media_type) = match behaviour {
+                    Behaviour::NotFound => (404, "text/plain"),
+                    Behaviour::WrongContentType => (200, "text/html"),
                     _ => (200, "application/dns-message"),
                 };
-                let Some(answer) = manner.says(&asked) else {
-                    if manner.hangs() {
+                let Some(reply) = behaviour.response_to(&query) else {
+                    if behaviour.should_hang() {
                         pending::<()>().await;
                     }
                     respond.send_reset(h2::Reason::INTERNAL_ERROR);
@@ -166,17 +166,17 @@ async fn over_https(authority: &Authority, manner: Manner) -> Server {
                     .header("content-type", media_type)
                     .body(())
                     .expect("a head");
-                let mut sending = respond.send_response(head, false).expect("sent");
-                let part = Bytes::copy_from_slice(manner.part(&answer));
-                match manner {
+                let mut send_stream = respond.send_response(head, false).expect("sent");
+                let part = Bytes::copy_from_slice(behaviour.bytes_to_send(&reply));
+                match behaviour {
                     // Dropping the unfinished stream resets it once the buffered data has been
                     // sent.
-                    Manner::LeavesWithin => sending.send_data(part, false).expect("sent"),
-                    Manner::HangsWithin => {
-                        sending.send_data(part, false).expect("sent");
+                    Behaviour::CloseMidResponse => send_stream.send_data(part, false).expect("sent"),
+                    Behaviour::HangMidResponse => {
+                        send_stream.send_data(part, false).expect("sent");
                         pending::<()>().await;
                     }
-                    _ => sending.send_data(part, true).expect("sent"),
+                    _ => send_stream.send_data(part, true).expect("sent"),
                 }
             });
         }
@@ -185,12 +185,12 @@ async fn over_https(authority: &Authority, manner: Manner) -> Server {
 }
 
 /// Starts a DNS over QUIC server that runs for the lifetime of its endpoint.
-fn over_quic(authority: &Authority, manner: Manner) -> Endpoint {
-    over_quic_with(authority, manner, TransportConfig::default())
+fn start_doq_server(ca: &TestCa, behaviour: Behaviour) -> Endpoint {
+    start_doq_server_with(ca, behaviour, TransportConfig::default())
 }
 
-fn over_quic_with(authority: &Authority, manner: Manner, transport: TransportConfig) -> Endpoint {
-    let (certificate, key) = authority.issue(params(&[HOST]));
+fn start_doq_server_with(ca: &TestCa, behaviour: Behaviour, transport: TransportConfig) -> Endpoint {
+    let (certificate, key) = ca.issue(leaf_params(&[HOST]));
     let key = PrivateKeyDer::try_from(key.serialize_der()).expect("a key");
     let provider = Arc::new(rustls::crypto::ring::default_provider());
     let mut config = ServerConfig::builder_with_provider(provider)
@@ -207,23 +207,23 @@ fn over_quic_with(authority: &Authority, manner: Manner, transport: TransportCon
     let endpoint = Endpoint::server(config, "127.0.0.1:0".parse().expect("an address"));
     let endpoint = endpoint.expect("an endpoint");
 
-    let accepting = endpoint.clone();
+    let listener = endpoint.clone();
     tokio::spawn(async move {
-        while let Some(incoming) = accepting.accept().await {
+        while let Some(incoming) = listener.accept().await {
             tokio::spawn(async move {
                 let Ok(connection) = incoming.await else { return };
-                let Ok((mut sending, mut receiving)) = connection.accept_bi().await else { return };
-                let asked = receiving.read_to_end(1_000).await.expect("a question");
-                assert_eq!(&asked[2..4], [0, 0], "RFC 9250, section 4.2.1");
-                let answer = manner.says(&asked[2..]);
-                if let Some(answer) = &answer {
-                    drop(sending.write_all(manner.part(&framed(answer))).await);
+                let Ok((mut send_stream, mut recv_stream)) = connection.accept_bi().await else { return };
+                let query = recv_stream.read_to_end(1_000).await.expect("a question");
+                assert_eq!(&query[2..4], [0, 0], "RFC 9250, section 4.2.1");
+                let reply = behaviour.response_to(&query[2..]);
+                if let Some(reply) = &reply {
+                    drop(send_stream.write_all(behaviour.bytes_to_send(&length_prefixed(reply))).await);
                 }
-                match (manner, answer) {
-                    (Manner::Leaves, _) => connection.close(2u32.into(), b""),
-                    (Manner::LeavesWithin, _) => drop(sending.finish()),
-                    (manner, _) if manner.hangs() => pending().await,
-                    _ => drop(sending.finish()),
+                match (behaviour, reply) {
+                    (Behaviour::Close, _) => connection.close(2u32.into(), b""),
+                    (Behaviour::CloseMidResponse, _) => drop(send_stream.finish()),
+                    (behaviour, _) if behaviour.should_hang() => pending().await,
+                    _ => drop(send_stream.finish()),
                 }
                 connection.closed().await;
             });
@@ -233,95 +233,95 @@ fn over_quic_with(authority: &Authority, manner: Manner, transport: TransportCon
 }
 
 /// The expected failure reason for each server behaviour, on every transport.
-const MANNERS: [(Manner, Option<Reason>); 7] = [
-    (Manner::Good, None),
-    (Manner::Wrong, Some(Reason::DnsMalformed)),
-    (Manner::Garbage, Some(Reason::DnsMalformed)),
-    (Manner::Leaves, Some(Reason::ResetProcessing)),
-    (Manner::LeavesWithin, Some(Reason::ResetTransfer)),
-    (Manner::Hangs, Some(Reason::DnsTimeout)),
-    (Manner::HangsWithin, Some(Reason::TimeoutTransfer)),
+const BEHAVIOUR_CASES: [(Behaviour, Option<Reason>); 7] = [
+    (Behaviour::Valid, None),
+    (Behaviour::WrongQuestion, Some(Reason::DnsMalformed)),
+    (Behaviour::Garbage, Some(Reason::DnsMalformed)),
+    (Behaviour::Close, Some(Reason::ResetProcessing)),
+    (Behaviour::CloseMidResponse, Some(Reason::ResetTransfer)),
+    (Behaviour::Hang, Some(Reason::DnsTimeout)),
+    (Behaviour::HangMidResponse, Some(Reason::TimeoutTransfer)),
 ];
 
 #[track_caller]
-fn ended_so(seen: &Observation, transport: &str, manner: Manner, reason: Option<Reason>) {
-    assert_eq!(seen.reason, reason, "{transport} {manner:?}: {seen:?}");
+fn assert_result_and_phases(observation: &Observation, transport: &str, behaviour: Behaviour, reason: Option<Reason>) {
+    assert_eq!(observation.reason, reason, "{transport} {behaviour:?}: {observation:?}");
     let outcome = if reason.is_some() { Outcome::Fail } else { Outcome::Ok };
-    ended(seen, outcome, reason);
+    assert_outcome(observation, outcome, reason);
 
-    let phases = seen.phases;
+    let phases = observation.phases;
     assert!(
         phases.tls.is_some() && phases.processing.is_some(),
-        "{transport} {manner:?}: {seen:?}"
+        "{transport} {behaviour:?}: {observation:?}"
     );
-    assert_eq!(phases.connect.is_some(), transport != "quic", "{transport} {manner:?}: {seen:?}");
-    assert!(seen.certificate_expires_s.is_some(), "{transport} {manner:?}: {seen:?}");
-    let answered = matches!(
-        manner,
-        Manner::Good | Manner::Wrong | Manner::Garbage | Manner::LeavesWithin | Manner::HangsWithin
+    assert_eq!(phases.connect.is_some(), transport != "quic", "{transport} {behaviour:?}: {observation:?}");
+    assert!(observation.certificate_expires_s.is_some(), "{transport} {behaviour:?}: {observation:?}");
+    let has_response = matches!(
+        behaviour,
+        Behaviour::Valid | Behaviour::WrongQuestion | Behaviour::Garbage | Behaviour::CloseMidResponse | Behaviour::HangMidResponse
     );
-    assert_eq!(phases.transfer.is_some(), answered, "{transport} {manner:?}: {seen:?}");
+    assert_eq!(phases.transfer.is_some(), has_response, "{transport} {behaviour:?}: {observation:?}");
 }
 
 #[tokio::test]
-async fn every_manner_has_its_reason_over_tls() {
-    let authority = Authority::new();
-    for (manner, reason) in MANNERS {
-        let server = over_tls(&authority, manner).await;
-        let seen = check_trusting(&authority, server.address, "tls", Some(manner)).await;
-        ended_so(&seen, "tls", manner, reason);
+async fn dns_over_tls_failures_map_to_reasons() {
+    let ca = TestCa::new();
+    for (behaviour, reason) in BEHAVIOUR_CASES {
+        let server = start_dot_server(&ca, behaviour).await;
+        let observation = check_with_ca(&ca, server.address, "tls", Some(behaviour)).await;
+        assert_result_and_phases(&observation, "tls", behaviour, reason);
     }
 }
 
 #[tokio::test]
-async fn every_manner_has_its_reason_over_https() {
-    let authority = Authority::new();
-    let more = [(Manner::NotFound, Reason::Status), (Manner::Page, Reason::DnsMalformed)];
-    for (manner, reason) in MANNERS {
-        let server = over_https(&authority, manner).await;
-        let seen = check_trusting(&authority, server.address, "https", Some(manner)).await;
-        ended_so(&seen, "https", manner, reason);
+async fn dns_over_https_failures_map_to_reasons() {
+    let ca = TestCa::new();
+    let http_cases = [(Behaviour::NotFound, Reason::Status), (Behaviour::WrongContentType, Reason::DnsMalformed)];
+    for (behaviour, reason) in BEHAVIOUR_CASES {
+        let server = start_doh_server(&ca, behaviour).await;
+        let observation = check_with_ca(&ca, server.address, "https", Some(behaviour)).await;
+        assert_result_and_phases(&observation, "https", behaviour, reason);
     }
-    for (manner, reason) in more {
-        let server = over_https(&authority, manner).await;
-        failed(&check_trusting(&authority, server.address, "https", Some(manner)).await, reason);
+    for (behaviour, reason) in http_cases {
+        let server = start_doh_server(&ca, behaviour).await;
+        assert_failed(&check_with_ca(&ca, server.address, "https", Some(behaviour)).await, reason);
     }
 }
 
 #[tokio::test]
-async fn every_manner_has_its_reason_over_quic() {
-    let authority = Authority::new();
-    for (manner, reason) in MANNERS {
-        let server = over_quic(&authority, manner);
+async fn dns_over_quic_failures_map_to_reasons() {
+    let ca = TestCa::new();
+    for (behaviour, reason) in BEHAVIOUR_CASES {
+        let server = start_doq_server(&ca, behaviour);
         let address = server.local_addr().expect("its address");
-        let seen = check_trusting(&authority, address, "quic", Some(manner)).await;
-        ended_so(&seen, "quic", manner, reason);
+        let observation = check_with_ca(&ca, address, "quic", Some(behaviour)).await;
+        assert_result_and_phases(&observation, "quic", behaviour, reason);
     }
 }
 
 #[tokio::test]
-async fn a_connection_that_falls_silent_is_no_reset() {
-    let authority = Authority::new();
-    for (manner, reason) in
-        [(Manner::Hangs, Reason::DnsTimeout), (Manner::HangsWithin, Reason::TimeoutTransfer)]
+async fn idle_connection_reports_timeout_not_reset() {
+    let ca = TestCa::new();
+    for (behaviour, reason) in
+        [(Behaviour::Hang, Reason::DnsTimeout), (Behaviour::HangMidResponse, Reason::TimeoutTransfer)]
     {
         // QUIC uses the lower of the two peers' idle timeouts, so this also applies to the client.
         let mut transport = TransportConfig::default();
         let idle = std::time::Duration::from_millis(300).try_into().expect("an idle timeout");
         transport.max_idle_timeout(Some(idle));
-        let server = over_quic_with(&authority, manner, transport);
+        let server = start_doq_server_with(&ca, behaviour, transport);
         let address = server.local_addr().expect("its address");
-        let patient = Some(Manner::Good);
-        failed(&check_trusting(&authority, address, "quic", patient).await, reason);
+        let long_timeout = Some(Behaviour::Valid);
+        assert_failed(&check_with_ca(&ca, address, "quic", long_timeout).await, reason);
     }
 }
 
 #[tokio::test]
-async fn other_types_and_their_ttl_over_quic() {
-    let authority = Authority::new();
-    let server = over_quic(&authority, Manner::Text);
+async fn txt_record_and_ttl_are_evaluated_over_quic() {
+    let ca = TestCa::new();
+    let server = start_doq_server(&ca, Behaviour::TxtRecord);
     let address = server.local_addr().expect("its address").to_string();
-    let settings = ProbeSettings { roots: trusted(&authority.pem()), ..loopback() };
+    let settings = ProbeSettings { roots: roots_with_pem(&ca.pem()), ..loopback_settings() };
     let context = context_with(settings);
     for (record, expect, reason) in [
         ("TXT", json!({ "answers": ["v=1"], "ttl": "77s" }), None),
@@ -334,64 +334,64 @@ async fn other_types_and_their_ttl_over_quic() {
             "dns": { "server": address, "transport": "quic", "record": record },
         });
         let spec = MonitorSpec::from_json(spec.to_string().as_bytes()).expect("a monitor");
-        let seen = probe::run(&context, &spec, &check_id()).await;
-        assert_eq!(seen.reason, reason, "{record}: {seen:?}");
+        let observation = probe::run(&context, &spec, &check_id()).await;
+        assert_eq!(observation.reason, reason, "{record}: {observation:?}");
     }
 }
 
 #[tokio::test]
-async fn a_server_that_nobody_vouches_for_is_not_asked() {
-    let authority = Authority::new();
-    let tls = over_tls(&authority, Manner::Good).await;
-    let https = over_https(&authority, Manner::Good).await;
-    let quic = over_quic(&authority, Manner::Good);
+async fn untrusted_server_is_not_queried() {
+    let ca = TestCa::new();
+    let tls = start_dot_server(&ca, Behaviour::Valid).await;
+    let https = start_doh_server(&ca, Behaviour::Valid).await;
+    let quic = start_doq_server(&ca, Behaviour::Valid);
     for (address, transport) in [
         (tls.address, "tls"),
         (https.address, "https"),
         (quic.local_addr().expect("its address"), "quic"),
     ] {
-        let seen = check(address, transport, Some(Manner::Good)).await;
-        failed(&seen, Reason::TlsUnknownIssuer);
-        assert!(seen.phases.processing.is_none(), "{seen:?}");
+        let observation = check(address, transport, Some(Behaviour::Valid)).await;
+        assert_failed(&observation, Reason::TlsUnknownIssuer);
+        assert!(observation.phases.processing.is_none(), "{observation:?}");
     }
 }
 
 #[tokio::test]
-async fn a_server_that_does_not_shake_hands_runs_out_of_time_there() {
-    let silent = Server::raw(|stream| async move {
-        let _held = stream;
+async fn stalled_handshake_reports_tls_timeout() {
+    let silent = Server::spawn(|stream| async move {
+        let _stream = stream;
         pending().await
     })
     .await;
     for transport in ["tls", "https"] {
-        failed(&check(silent.address, transport, None).await, Reason::TimeoutTls);
+        assert_failed(&check(silent.address, transport, None).await, Reason::TimeoutTls);
     }
 
-    let deaf = UdpSocket::bind("127.0.0.1:0").await.expect("a free port");
-    let address = deaf.local_addr().expect("its address");
-    failed(&check(address, "quic", None).await, Reason::TimeoutTls);
+    let silent_socket = UdpSocket::bind("127.0.0.1:0").await.expect("a free port");
+    let address = silent_socket.local_addr().expect("its address");
+    assert_failed(&check(address, "quic", None).await, Reason::TimeoutTls);
 }
 
 #[tokio::test]
-async fn a_server_that_speaks_only_http_1_is_no_name_server() {
-    let authority = Authority::new();
-    let server = https(authority.acceptor(&[HOST]), ok("not a message")).await;
-    let manner = Some(Manner::Good);
-    let seen = check_trusting(&authority, server.address, "https", manner).await;
-    failed(&seen, Reason::HttpVersion);
+async fn doh_server_without_http2_fails_check() {
+    let ca = TestCa::new();
+    let server = https_server(ca.acceptor(&[HOST]), ok_response("not a message")).await;
+    let behaviour = Some(Behaviour::Valid);
+    let observation = check_with_ca(&ca, server.address, "https", behaviour).await;
+    assert_failed(&observation, Reason::HttpVersion);
 }
 
 #[tokio::test]
-async fn a_server_that_is_not_there_or_leaves_in_the_handshake() {
-    let gone = ReservedPort::reserve().expect("a free port");
-    let address = gone.address().parse().expect("its address");
-    let leaves = Server::raw(|mut stream| async move {
+async fn refused_connection_and_aborted_handshake_report_reasons() {
+    let unused_port = ReservedPort::reserve().expect("a free port");
+    let address = unused_port.address().parse().expect("its address");
+    let closing_server = Server::spawn(|mut stream| async move {
         let mut hello = [0; 64];
         drop(stream.read(&mut hello).await);
     })
     .await;
     for transport in ["tls", "https"] {
-        failed(&check(address, transport, Some(Manner::Good)).await, Reason::ConnectRefused);
-        failed(&check(leaves.address, transport, Some(Manner::Good)).await, Reason::TlsReset);
+        assert_failed(&check(address, transport, Some(Behaviour::Valid)).await, Reason::ConnectRefused);
+        assert_failed(&check(closing_server.address, transport, Some(Behaviour::Valid)).await, Reason::TlsReset);
     }
 }

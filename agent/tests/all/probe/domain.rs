@@ -1,6 +1,6 @@
 //! Tests the domain probe against a mock registry that serves recorded RDAP responses.
 
-use crate::support::serving::{Server, answer, check, check_id, ended, failed, loopback};
+use crate::support::serving::{Server, http_response, check, check_id, assert_outcome, assert_failed, loopback_settings};
 use hyperverge_agent::probe::{self, ProbeContext, ProbeSettings};
 use hyperverge_protocol::monitor::MonitorSpec;
 use hyperverge_protocol::outcome::{Observation, Outcome, Reason};
@@ -8,86 +8,86 @@ use hyperverge_protocol::probes::domain;
 use serde_json::json;
 
 /// Verisign's RDAP response for google.com, with the entities and notices removed.
-const RECORDED: &str = r#"{"objectClassName":"domain","handle":"2138514_DOMAIN_COM-VRSN","ldhName":"GOOGLE.COM",
+const RDAP_RESPONSE: &str = r#"{"objectClassName":"domain","handle":"2138514_DOMAIN_COM-VRSN","ldhName":"GOOGLE.COM",
     "status":["client delete prohibited","client transfer prohibited","server update prohibited"],
     "events":[{"eventAction":"registration","eventDate":"1997-09-15T04:00:00Z"},
     {"eventAction":"expiration","eventDate":"2028-09-14T04:00:00Z"},
     {"eventAction":"last changed","eventDate":"2019-09-09T15:39:04Z"}]}"#;
 
-async fn ask(name: &str, end: &str, days: (u32, u32)) -> Observation {
-    let recorded = RECORDED.replace("2028-09-14T04:00:00Z", end);
+async fn check_domain(name: &str, expiry: &str, threshold_days: (u32, u32)) -> Observation {
+    let body = RDAP_RESPONSE.replace("2028-09-14T04:00:00Z", expiry);
     let server =
-        Server::answering(move |request| match request.lines().next().unwrap_or_default() {
+        Server::with_handler(move |request| match request.lines().next().unwrap_or_default() {
             "GET /com/v1/domain/google.com HTTP/1.1" => {
-                answer("200 OK", "Content-Type: application/rdap+json\r\n", &recorded)
+                http_response("200 OK", "Content-Type: application/rdap+json\r\n", &body)
             }
-            "GET /com/v1/domain/busy.com HTTP/1.1" => answer("429 Too Many Requests", "", ""),
-            "GET /com/v1/domain/silent.com HTTP/1.1" => answer("200 OK", "", r#"{"events":[]}"#),
+            "GET /com/v1/domain/busy.com HTTP/1.1" => http_response("429 Too Many Requests", "", ""),
+            "GET /com/v1/domain/silent.com HTTP/1.1" => http_response("200 OK", "", r#"{"events":[]}"#),
             "GET /com/v1/domain/held.com HTTP/1.1" => {
-                answer("200 OK", "", &recorded.replace("client delete prohibited", "client hold"))
+                http_response("200 OK", "", &body.replace("client delete prohibited", "client hold"))
             }
-            _ => answer("404 Not Found", "", r#"{"errorCode":404}"#),
+            _ => http_response("404 Not Found", "", r#"{"errorCode":404}"#),
         })
         .await;
 
     let options =
-        json!({ "server": server.url("/com/v1/"), "expect_days": days.0, "warn_days": days.1 });
+        json!({ "server": server.url("/com/v1/"), "expect_days": threshold_days.0, "warn_days": threshold_days.1 });
     check(name, json!({ "kind": "domain", "interval": "1h", "domain": options })).await
 }
 
 #[tokio::test]
-async fn a_registration_that_ends_is_told_in_time() {
-    let far = "2998-09-14T04:00:00Z";
-    let seen = ask("www.Google.com", far, (7, 30)).await;
-    ended(&seen, Outcome::Ok, None);
-    let shown = serde_json::to_value(seen.details.as_ref().expect("details")).expect("JSON");
-    assert_eq!(shown["domain"]["expires"], far);
-    assert!(shown["domain"]["days_left"].as_i64() > Some(300_000), "{shown}");
+async fn expiring_registration_degrades_or_fails_check() {
+    let far_future = "2998-09-14T04:00:00Z";
+    let observation = check_domain("www.Google.com", far_future, (7, 30)).await;
+    assert_outcome(&observation, Outcome::Ok, None);
+    let details = serde_json::to_value(observation.details.as_ref().expect("details")).expect("JSON");
+    assert_eq!(details["domain"]["expires"], far_future);
+    assert!(details["domain"]["days_left"].as_i64() > Some(300_000), "{details}");
 
-    let ends = Some(Reason::Of(&domain::EXPIRING));
-    failed(&ask("google.com", "2020-09-14T04:00:00Z", (7, 30)).await, Reason::Of(&domain::EXPIRING));
+    let expiry_reason = Some(Reason::Of(&domain::EXPIRING));
+    assert_failed(&check_domain("google.com", "2020-09-14T04:00:00Z", (7, 30)).await, Reason::Of(&domain::EXPIRING));
     // This expiry date is within the ten-year warning threshold.
-    ended(
-        &ask("google.com", "2028-09-13T23:00:00-05:00", (0, 3_650)).await,
+    assert_outcome(
+        &check_domain("google.com", "2028-09-13T23:00:00-05:00", (0, 3_650)).await,
         Outcome::Degraded,
-        ends,
+        expiry_reason,
     );
 }
 
 #[tokio::test]
-async fn trouble_of_the_registry_is_not_the_domains() {
-    let far = "2998-09-14T04:00:00Z";
-    failed(&ask("nobody.com", far, (7, 30)).await, Reason::Of(&domain::NOT_REGISTERED));
+async fn registry_errors_are_not_domain_failures() {
+    let far_future = "2998-09-14T04:00:00Z";
+    assert_failed(&check_domain("nobody.com", far_future, (7, 30)).await, Reason::Of(&domain::NOT_REGISTERED));
     for name in ["busy.com", "silent.com"] {
-        assert_eq!(ask(name, far, (7, 30)).await.outcome, Outcome::Unsupported, "{name}");
+        assert_eq!(check_domain(name, far_future, (7, 30)).await.outcome, Outcome::Unsupported, "{name}");
     }
 }
 
 #[tokio::test]
 async fn domain_on_hold_fails() {
-    failed(&ask("held.com", "2998-09-14T04:00:00Z", (7, 30)).await, Reason::Of(&domain::SUSPENDED));
+    assert_failed(&check_domain("held.com", "2998-09-14T04:00:00Z", (7, 30)).await, Reason::Of(&domain::SUSPENDED));
 }
 
 #[tokio::test]
-async fn registry_without_dates_can_only_confirm_the_registration() {
-    let seen = ask("silent.com", "", (7, 30)).await;
-    assert!(seen.message.starts_with("silent.com is registered, but"), "{}", seen.message);
-    ended(&ask("silent.com", "", (0, 0)).await, Outcome::Ok, None);
+async fn missing_expiry_date_passes_only_without_thresholds() {
+    let observation = check_domain("silent.com", "", (7, 30)).await;
+    assert!(observation.message.starts_with("silent.com is registered, but"), "{}", observation.message);
+    assert_outcome(&check_domain("silent.com", "", (0, 0)).await, Outcome::Ok, None);
 }
 
 #[tokio::test]
-async fn fetched_list_names_a_new_registry() {
+async fn registry_is_discovered_from_bootstrap_list() {
     let registry =
-        Server::answering(|_| answer("200 OK", "", &RECORDED.replace("2028", "2998"))).await;
+        Server::with_handler(|_| http_response("200 OK", "", &RDAP_RESPONSE.replace("2028", "2998"))).await;
     let list = json!({ "services": [[["invalid"], [registry.url("/rdap/")]]] }).to_string();
-    let iana = Server::answering(move |_| answer("200 OK", "", &list)).await;
+    let iana = Server::with_handler(move |_| http_response("200 OK", "", &list)).await;
     let spec = br#"{ "name": "a", "kind": "domain", "target": "shop.invalid", "interval": "1h" }"#;
     let spec = MonitorSpec::from_json(spec).expect("a monitor");
     for (registries, outcome) in
         [(None, Outcome::Unsupported), (Some(iana.url("/dns.json")), Outcome::Ok)]
     {
         let context =
-            ProbeContext::new(ProbeSettings { registries, ..loopback() }).expect("a context");
+            ProbeContext::new(ProbeSettings { registries, ..loopback_settings() }).expect("a context");
         assert_eq!(probe::run(&context, &spec, &check_id()).await.outcome, outcome);
     }
 }

@@ -3,7 +3,7 @@
 #![expect(clippy::unwrap_used, reason = "a test fails by panicking")]
 
 use crate::support::serving::{
-    Names, Server, answer, check, check_id, context_with, ended, failed, loopback, monitor, ok,
+    FakeResolver, Server, http_response, check, check_id, context_with, assert_outcome, assert_failed, loopback_settings, monitor, ok_response,
     read_request,
 };
 use hyperverge_agent::probe::{self, ProbeSettings};
@@ -13,20 +13,20 @@ use tokio::io::AsyncWriteExt;
 use tokio::net::TcpListener;
 
 /// Returns each failed address with its failure reason.
-fn failures(seen: &Observation) -> Vec<(&str, &str)> {
-    let all = seen.details.iter().flat_map(|details| &details.failed_addresses);
-    all.map(|one| (one.address.as_str(), one.reason.as_str())).collect()
+fn failures(observation: &Observation) -> Vec<(&str, &str)> {
+    let entries = observation.details.iter().flat_map(|details| &details.failed_addresses);
+    entries.map(|entry| (entry.address.as_str(), entry.reason.as_str())).collect()
 }
 
 /// Starts servers such that 127.0.0.1 is healthy, 127.0.0.2 refuses connections and 127.0.0.3
 /// returns 502.
-async fn servers() -> (Server, String) {
-    let healthy = Server::saying(ok("")).await;
+async fn start_servers() -> (Server, String) {
+    let healthy = Server::with_response(ok_response("")).await;
     let broken = TcpListener::bind(("127.0.0.3", healthy.address.port())).await.unwrap();
     tokio::spawn(async move {
         while let Ok((mut stream, _)) = broken.accept().await {
             read_request(&mut stream).await;
-            stream.write_all(&answer("502 Bad Gateway", "", "")).await.unwrap();
+            stream.write_all(&http_response("502 Bad Gateway", "", "")).await.unwrap();
         }
     });
     let target = format!("http://shop.test:{}/", healthy.address.port());
@@ -34,42 +34,42 @@ async fn servers() -> (Server, String) {
 }
 
 #[tokio::test]
-async fn some_failing_addresses_of_a_name_are_degraded() {
-    let (_healthy, target) = servers().await;
-    let names = Names::of(&[("shop.test", &[&["127.0.0.1", "127.0.0.3", "127.0.0.2"]])]);
-    let context = context_with(ProbeSettings { resolver: Some(names), ..loopback() });
+async fn partial_address_failure_degrades_check() {
+    let (_healthy, target) = start_servers().await;
+    let resolver = FakeResolver::from_entries(&[("shop.test", &[&["127.0.0.1", "127.0.0.3", "127.0.0.2"]])]);
+    let context = context_with(ProbeSettings { resolver: Some(resolver), ..loopback_settings() });
     let spec = monitor(&target, json!({ "network": { "each_address": true } }));
-    let seen = probe::run(&context, &spec, &check_id()).await;
-    ended(&seen, Outcome::Degraded, Some(Reason::SomeAddresses));
-    assert!(seen.message.starts_with("2 of 3 addresses fail (127.0.0.2, 127.0.0.3): "), "{seen:?}");
-    assert_eq!(failures(&seen), [("127.0.0.2", "connect_refused"), ("127.0.0.3", "status")]);
+    let observation = probe::run(&context, &spec, &check_id()).await;
+    assert_outcome(&observation, Outcome::Degraded, Some(Reason::SomeAddresses));
+    assert!(observation.message.starts_with("2 of 3 addresses fail (127.0.0.2, 127.0.0.3): "), "{observation:?}");
+    assert_eq!(failures(&observation), [("127.0.0.2", "connect_refused"), ("127.0.0.3", "status")]);
 }
 
 #[tokio::test]
-async fn check_fails_only_if_all_addresses_do() {
-    let (_healthy, target) = servers().await;
-    let each = |addresses| json!({ "network": { "each_address": true, "addresses": addresses } });
-    ended(&check(&target, each(json!(["127.0.0.1"]))).await, Outcome::Ok, None);
-    let seen = check(&target, each(json!(["127.0.0.3", "127.0.0.2"]))).await;
-    failed(&seen, Reason::ConnectRefused);
-    assert!(seen.message.ends_with("; all 2 addresses fail (127.0.0.2, 127.0.0.3)"), "{seen:?}");
-    let refused = check(&target, each(json!(["127.0.0.1", "10.0.0.1"]))).await;
-    ended(&refused, Outcome::Policy, Some(Reason::PolicyAddress));
+async fn check_fails_only_when_all_addresses_fail() {
+    let (_healthy, target) = start_servers().await;
+    let with_addresses = |addresses| json!({ "network": { "each_address": true, "addresses": addresses } });
+    assert_outcome(&check(&target, with_addresses(json!(["127.0.0.1"]))).await, Outcome::Ok, None);
+    let observation = check(&target, with_addresses(json!(["127.0.0.3", "127.0.0.2"]))).await;
+    assert_failed(&observation, Reason::ConnectRefused);
+    assert!(observation.message.ends_with("; all 2 addresses fail (127.0.0.2, 127.0.0.3)"), "{observation:?}");
+    let denied = check(&target, with_addresses(json!(["127.0.0.1", "10.0.0.1"]))).await;
+    assert_outcome(&denied, Outcome::Policy, Some(Reason::PolicyAddress));
 }
 
 #[tokio::test]
-async fn result_has_the_address_that_failed_before_one_answered() {
-    let (_healthy, target) = servers().await;
-    let seen =
+async fn failed_address_is_recorded_after_successful_fallback() {
+    let (_healthy, target) = start_servers().await;
+    let observation =
         check(&target, json!({ "network": { "addresses": ["127.0.0.2", "127.0.0.1"] } })).await;
-    ended(&seen, Outcome::Ok, None);
-    assert_eq!(failures(&seen), [("127.0.0.2", "connect_refused")]);
+    assert_outcome(&observation, Outcome::Ok, None);
+    assert_eq!(failures(&observation), [("127.0.0.2", "connect_refused")]);
 }
 
 #[tokio::test]
-async fn failure_names_the_server_and_hides_secrets_in_its_name() {
-    let server = Server::saying(answer("502 Bad", "X-Served-By: web-3 k4Jq81Lm\r\n", "")).await;
+async fn failure_includes_redacted_node_header() {
+    let server = Server::with_response(http_response("502 Bad", "X-Served-By: web-3 k4Jq81Lm\r\n", "")).await;
     let http = json!({ "node_header": "x-served-BY", "auth": { "bearer": "k4Jq81Lm" } });
-    let seen = check(&server.url("/"), json!({ "http": http })).await;
-    assert!(seen.message.ends_with("; answered by web-3 ***"), "{seen:?}");
+    let observation = check(&server.url("/"), json!({ "http": http })).await;
+    assert!(observation.message.ends_with("; answered by web-3 ***"), "{observation:?}");
 }

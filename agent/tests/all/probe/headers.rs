@@ -1,21 +1,21 @@
 //! Tests that failed checks record the response headers, with cookies and secrets removed.
 
-use crate::support::serving::{Server, answer, check, header};
+use crate::support::serving::{Server, http_response, check, header};
 use hyperverge_protocol::outcome::{Details, Observation};
 use serde_json::json;
 
 /// Returns the recorded headers as the control plane would receive them.
-fn kept(seen: &Observation) -> Vec<String> {
-    let sent = seen.details.as_ref().map(|details| Details::from_wire(&details.to_wire()));
-    let headers = sent.and_then(|details| details.http).unwrap_or_default().headers;
-    headers.into_iter().map(|one| format!("{}: {}", one.name, one.value)).collect()
+fn recorded_headers(observation: &Observation) -> Vec<String> {
+    let round_tripped = observation.details.as_ref().map(|details| Details::from_wire(&details.to_wire()));
+    let headers = round_tripped.and_then(|details| details.http).unwrap_or_default().headers;
+    headers.into_iter().map(|entry| format!("{}: {}", entry.name, entry.value)).collect()
 }
 
 #[tokio::test]
-async fn only_a_failed_check_keeps_headers() {
-    let server = Server::saying(answer("503 Busy", "Retry-After: 120\r\n", "")).await;
+async fn headers_are_recorded_only_for_failed_checks() {
+    let server = Server::with_response(http_response("503 Busy", "Retry-After: 120\r\n", "")).await;
     let steps = json!([{ "name": "ask", "path": "/" }]);
-    for (monitor, is_kept) in [
+    for (monitor, is_recorded) in [
         (json!({}), true),
         (json!({ "expect": { "status": [503], "body": "well" } }), true),
         (json!({ "kind": "flow", "flow": { "steps": steps } }), true),
@@ -26,42 +26,42 @@ async fn only_a_failed_check_keeps_headers() {
         ),
         (json!({ "invert": true }), false),
     ] {
-        let seen = check(&server.url("/"), monitor.clone()).await;
+        let observation = check(&server.url("/"), monitor.clone()).await;
         let expected: &[&str] =
-            if is_kept { &["retry-after: 120", "content-length: 0"] } else { &[] };
-        assert_eq!(kept(&seen), expected, "{monitor}");
+            if is_recorded { &["retry-after: 120", "content-length: 0"] } else { &[] };
+        assert_eq!(recorded_headers(&observation), expected, "{monitor}");
     }
 }
 
 #[tokio::test]
-async fn redirect_loop_keeps_its_location() {
-    let server = Server::saying(answer("302 Found", "Location: /login?next=s3cret\r\n", "")).await;
-    let seen = check(&server.url("/"), json!({})).await;
-    assert_eq!(kept(&seen)[0], "location: /login\u{2026}");
+async fn redirect_loop_records_location_header() {
+    let server = Server::with_response(http_response("302 Found", "Location: /login?next=s3cret\r\n", "")).await;
+    let observation = check(&server.url("/"), json!({})).await;
+    assert_eq!(recorded_headers(&observation)[0], "location: /login\u{2026}");
 }
 
 #[tokio::test]
-async fn secrets_that_the_server_echoes_are_redacted_also_where_they_are_cut() {
-    let server = Server::answering(|request| {
-        let sent = |name| header(request, name).unwrap_or_default();
-        let (key, padding) = (sent("x-key"), ".".repeat(244));
+async fn echoed_secrets_are_redacted_even_when_truncated() {
+    let server = Server::with_handler(|request| {
+        let request_header = |name| header(request, name).unwrap_or_default();
+        let (key, padding) = (request_header("x-key"), ".".repeat(244));
         let headers = [
-            format!("X-Whole: got {}", sent("x-tenant")),
-            format!("X-Cut: {padding}{}", sent("x-tenant")),
+            format!("X-Whole: got {}", request_header("x-tenant")),
+            format!("X-Cut: {padding}{}", request_header("x-tenant")),
             format!("X-Marked: {key}"),
-            format!("X-Login: {}", sent("authorization")),
-            format!("X-Seen: {}", sent("authorization").replace("Bearer ", "")),
+            format!("X-Login: {}", request_header("authorization")),
+            format!("X-Seen: {}", request_header("authorization").replace("Bearer ", "")),
             "Set-Cookie: sid=s3cret-of-server; HttpOnly".to_owned(),
             "X-Visitor: s3cret-of-server".to_owned(),
         ];
-        answer("500 Oops", &(headers.join("\r\n") + "\r\n"), "")
+        http_response("500 Oops", &(headers.join("\r\n") + "\r\n"), "")
     })
     .await;
 
     let headers = json!({ "X-Key": "s3cret?2", "X-Tenant": "s3cret-tenant-1" });
     let http = json!({ "headers": headers, "auth": { "bearer": "s3cret-3" } });
-    let kept = kept(&check(&server.url("/"), json!({ "http": http })).await);
-    assert_eq!(kept[0], "x-whole: got ***");
-    assert_eq!(kept.len(), 7, "{kept:?}");
-    assert!(!kept.concat().contains("s3c"), "{kept:?}");
+    let recorded = recorded_headers(&check(&server.url("/"), json!({ "http": http })).await);
+    assert_eq!(recorded[0], "x-whole: got ***");
+    assert_eq!(recorded.len(), 7, "{recorded:?}");
+    assert!(!recorded.concat().contains("s3c"), "{recorded:?}");
 }

@@ -1,14 +1,14 @@
 //! Tests against HTTP/1 servers that refuse connections, reset, hang, flood or send invalid data.
 
 use crate::support::serving::{
-    Server, answer, check, check_id, context, context_with, ended, failed, loopback, monitor, ok,
+    Server, http_response, check, check_id, test_context, context_with, assert_outcome, assert_failed, loopback_settings, monitor, ok_response,
     read_request,
 };
 use futures_util::future::BoxFuture;
 use hyperverge_agent::clock::monotonic;
 use hyperverge_agent::probe::failure::Failure;
 use hyperverge_agent::probe::resolve::Resolve;
-use hyperverge_agent::probe::{self, Prepared, ProbeSettings};
+use hyperverge_agent::probe::{self, PreparedMonitor, ProbeSettings};
 use hyperverge_protocol::monitor::Family;
 use hyperverge_protocol::outcome::{Outcome, Reason};
 use proptest::prelude::*;
@@ -19,18 +19,18 @@ use std::time::Duration;
 use tokio::io::AsyncWriteExt;
 use tokio::net::{TcpSocket, TcpStream};
 
-fn hurried() -> Value {
+fn short_timeout() -> Value {
     json!({ "timeout": "300ms" })
 }
 
 /// Makes the stream close with an RST instead of a FIN.
-fn reset(stream: &TcpStream) {
+fn reset_on_close(stream: &TcpStream) {
     socket2::SockRef::from(stream).set_linger(Some(Duration::ZERO)).expect("a socket option");
 }
 
 /// Starts a server that reads the request, sends `text` and then hangs.
-async fn hung_after(text: &'static str) -> Server {
-    Server::raw(move |mut stream| async move {
+async fn send_then_hang(text: &'static str) -> Server {
+    Server::spawn(move |mut stream| async move {
         read_request(&mut stream).await;
         stream.write_all(text.as_bytes()).await.expect("a client");
         std::future::pending::<()>().await;
@@ -39,35 +39,35 @@ async fn hung_after(text: &'static str) -> Server {
 }
 
 /// Starts a server that reads the request, sends `text` and then closes or resets the connection.
-async fn gone_after(text: &'static str, by_reset: bool) -> Server {
-    Server::raw(move |mut stream| async move {
+async fn send_then_close(text: &'static str, use_reset: bool) -> Server {
+    Server::spawn(move |mut stream| async move {
         read_request(&mut stream).await;
         stream.write_all(text.as_bytes()).await.expect("a client");
-        if by_reset {
+        if use_reset {
             // Wait for the client, so that the reset doesn't discard the data just written.
             stream.readable().await.ok();
-            reset(&stream);
+            reset_on_close(&stream);
         }
     })
     .await
 }
 
 #[tokio::test]
-async fn nobody_listens() {
+async fn closed_port_reports_connect_refused() {
     // Bind without listening, so that the port is reserved but refuses connections.
     let socket = TcpSocket::new_v4().expect("a socket");
     socket.bind("127.0.0.1:0".parse().expect("an address")).expect("a free port");
     let address = socket.local_addr().expect("its address");
 
-    let seen = check(&format!("http://{address}/"), json!({})).await;
-    failed(&seen, Reason::ConnectRefused);
-    assert_eq!(seen.message, format!("{address} refused the connection"));
-    assert_eq!(seen.address, Some(address));
-    assert!(seen.phases.connect.is_some() && seen.phases.processing.is_none());
+    let observation = check(&format!("http://{address}/"), json!({})).await;
+    assert_failed(&observation, Reason::ConnectRefused);
+    assert_eq!(observation.message, format!("{address} refused the connection"));
+    assert_eq!(observation.address, Some(address));
+    assert!(observation.phases.connect.is_some() && observation.phases.processing.is_none());
 }
 
 #[tokio::test]
-async fn a_connection_is_never_accepted() {
+async fn full_accept_queue_reports_connect_timeout() {
     let socket = TcpSocket::new_v4().expect("a socket");
     socket.bind("127.0.0.1:0".parse().expect("an address")).expect("a free port");
     let listener = socket.listen(0).expect("a listener");
@@ -81,33 +81,33 @@ async fn a_connection_is_never_accepted() {
         assert!(queue.len() < 64, "the queue never filled");
     }
 
-    let seen = check(&format!("http://{address}/"), hurried()).await;
-    failed(&seen, Reason::TimeoutConnect);
-    assert_eq!(seen.message, "not done within 300ms: the time ran out while connecting");
+    let observation = check(&format!("http://{address}/"), short_timeout()).await;
+    assert_failed(&observation, Reason::TimeoutConnect);
+    assert_eq!(observation.message, "not done within 300ms: the time ran out while connecting");
 }
 
 #[tokio::test]
-async fn the_connection_goes_before_the_first_byte() {
-    let closing = gone_after("", false).await;
-    failed(&check(&closing.url("/"), json!({})).await, Reason::ResetProcessing);
+async fn disconnect_before_response_reports_reset_processing() {
+    let closing_server = send_then_close("", false).await;
+    assert_failed(&check(&closing_server.url("/"), json!({})).await, Reason::ResetProcessing);
 
-    let resetting = Server::raw(|mut stream| async move {
+    let resetting_server = Server::spawn(|mut stream| async move {
         read_request(&mut stream).await;
-        reset(&stream);
+        reset_on_close(&stream);
     })
     .await;
-    failed(&check(&resetting.url("/"), json!({})).await, Reason::ResetProcessing);
+    assert_failed(&check(&resetting_server.url("/"), json!({})).await, Reason::ResetProcessing);
 
-    let rude = Server::raw(|stream| async move { reset(&stream) }).await;
-    let seen = check(&rude.url("/"), json!({})).await;
+    let immediate_reset_server = Server::spawn(|stream| async move { reset_on_close(&stream) }).await;
+    let observation = check(&immediate_reset_server.url("/"), json!({})).await;
     assert!(
-        matches!(seen.reason, Some(Reason::ResetProcessing | Reason::ConnectReset)),
-        "{seen:?}"
+        matches!(observation.reason, Some(Reason::ResetProcessing | Reason::ConnectReset)),
+        "{observation:?}"
     );
 }
 
 #[tokio::test]
-async fn the_connection_goes_after_the_first_byte() {
+async fn disconnect_during_response_reports_reset_transfer() {
     for text in [
         "HTTP/1.1 20",
         "HTTP/1.1 200 OK\r\nContent-Le",
@@ -115,25 +115,25 @@ async fn the_connection_goes_after_the_first_byte() {
         "HTTP/1.1 200 OK\r\nTransfer-Encoding: chunked\r\n\r\n64\r\nhalf",
         "HTTP/1.1 200 OK\r\nTransfer-Encoding: chunked\r\n\r\n4\r\nhalf\r\n",
     ] {
-        let server = gone_after(text, false).await;
-        failed(&check(&server.url("/"), json!({})).await, Reason::ResetTransfer);
+        let server = send_then_close(text, false).await;
+        assert_failed(&check(&server.url("/"), json!({})).await, Reason::ResetTransfer);
     }
 
-    let half = "HTTP/1.1 200 OK\r\nContent-Length: 100\r\n\r\nhalf";
-    let server = Server::raw(move |mut stream| async move {
+    let partial_response = "HTTP/1.1 200 OK\r\nContent-Length: 100\r\n\r\nhalf";
+    let server = Server::spawn(move |mut stream| async move {
         read_request(&mut stream).await;
-        stream.write_all(half.as_bytes()).await.expect("a client");
+        stream.write_all(partial_response.as_bytes()).await.expect("a client");
         tokio::time::sleep(Duration::from_millis(50)).await;
-        reset(&stream);
+        reset_on_close(&stream);
     })
     .await;
-    let seen = check(&server.url("/"), json!({})).await;
-    failed(&seen, Reason::ResetTransfer);
-    assert_eq!((seen.status, &seen.sample[..]), (Some(200), &b"half"[..]));
+    let observation = check(&server.url("/"), json!({})).await;
+    assert_failed(&observation, Reason::ResetTransfer);
+    assert_eq!((observation.status, &observation.sample[..]), (Some(200), &b"half"[..]));
 }
 
 #[tokio::test]
-async fn a_server_hangs() {
+async fn stalled_server_times_out_in_current_phase() {
     for (text, reason) in [
         ("", Reason::TimeoutProcessing),
         ("HTTP/1.1 200", Reason::TimeoutTransfer),
@@ -141,16 +141,16 @@ async fn a_server_hangs() {
         ("HTTP/1.1 200 OK\r\nContent-Length: 9\r\n\r\nhalf", Reason::TimeoutTransfer),
         ("HTTP/1.1 100 Continue\r\n\r\n", Reason::TimeoutProcessing),
     ] {
-        let server = hung_after(text).await;
-        let seen = check(&server.url("/"), hurried()).await;
-        failed(&seen, reason);
-        assert!(seen.phases.processing.is_some(), "{seen:?}");
+        let server = send_then_hang(text).await;
+        let observation = check(&server.url("/"), short_timeout()).await;
+        assert_failed(&observation, reason);
+        assert!(observation.phases.processing.is_some(), "{observation:?}");
     }
 }
 
 #[tokio::test]
-async fn a_body_drips() {
-    let server = Server::raw(|mut stream| async move {
+async fn slow_body_reports_transfer_timeout() {
+    let server = Server::spawn(|mut stream| async move {
         read_request(&mut stream).await;
         stream.write_all(b"HTTP/1.1 200 OK\r\n\r\n").await.expect("a client");
         while stream.write_all(b".").await.is_ok() {
@@ -158,56 +158,56 @@ async fn a_body_drips() {
         }
     })
     .await;
-    let seen = check(&server.url("/"), hurried()).await;
-    failed(&seen, Reason::TimeoutTransfer);
-    assert!(seen.body_bytes > 0 && seen.phases.transfer.is_some());
+    let observation = check(&server.url("/"), short_timeout()).await;
+    assert_failed(&observation, Reason::TimeoutTransfer);
+    assert!(observation.body_bytes > 0 && observation.phases.transfer.is_some());
 }
 
 #[tokio::test]
-async fn a_body_never_ends() {
+async fn endless_body_is_truncated_at_limit() {
     for head in [
         "HTTP/1.1 200 OK\r\n\r\n",
         "HTTP/1.1 200 OK\r\nContent-Length: 99999999999\r\n\r\n",
         "HTTP/1.1 200 OK\r\nTransfer-Encoding: chunked\r\n\r\nfffffffff\r\n",
     ] {
-        let server = Server::raw(move |mut stream| async move {
+        let server = Server::spawn(move |mut stream| async move {
             read_request(&mut stream).await;
             stream.write_all(head.as_bytes()).await.expect("a client");
             while stream.write_all(&[b'x'; 8_192]).await.is_ok() {}
         })
         .await;
-        let seen = check(&server.url("/"), json!({})).await;
-        ended(&seen, Outcome::Ok, None);
-        assert_eq!(seen.body_bytes, 1024 * 1024);
-        let seen = check(&server.url("/"), json!({ "expect": { "body": "the end" } })).await;
-        failed(&seen, Reason::BodyTooLarge);
+        let observation = check(&server.url("/"), json!({})).await;
+        assert_outcome(&observation, Outcome::Ok, None);
+        assert_eq!(observation.body_bytes, 1024 * 1024);
+        let observation = check(&server.url("/"), json!({ "expect": { "body": "the end" } })).await;
+        assert_failed(&observation, Reason::BodyTooLarge);
     }
 }
 
 #[tokio::test]
-async fn a_head_never_ends() {
-    for (start, flood) in [
+async fn endless_headers_exceed_size_limit() {
+    for (prefix, filler) in [
         ("", "HTTP/1.1 100 Continue\r\n\r\n"),
         ("", "HTTP/1.1 103 Early Hints\r\nLink: </style.css>\r\n\r\n"),
         ("HTTP/1.1 200 OK\r\n", "X-Small: 1\r\n"),
         ("HTTP/1.1 200 OK\r\nX-Huge: ", "aaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaa"),
         ("HTTP/1.1 200 ", "reason "),
     ] {
-        let server = Server::raw(move |mut stream| async move {
+        let server = Server::spawn(move |mut stream| async move {
             read_request(&mut stream).await;
-            let many = flood.repeat(1_000);
-            if stream.write_all(start.as_bytes()).await.is_ok() {
-                while stream.write_all(many.as_bytes()).await.is_ok() {}
+            let repeated = filler.repeat(1_000);
+            if stream.write_all(prefix.as_bytes()).await.is_ok() {
+                while stream.write_all(repeated.as_bytes()).await.is_ok() {}
             }
         })
         .await;
-        let seen = check(&server.url("/"), json!({})).await;
-        failed(&seen, Reason::HttpHeadersTooLarge);
+        let observation = check(&server.url("/"), json!({})).await;
+        assert_failed(&observation, Reason::HttpHeadersTooLarge);
     }
 }
 
 #[tokio::test]
-async fn what_comes_is_not_http() {
+async fn invalid_http_response_is_reported_as_malformed() {
     for text in [
         "SSH-2.0-OpenSSH_9.6\r\n",
         "220 mail.example.com ESMTP\r\n",
@@ -224,15 +224,15 @@ async fn what_comes_is_not_http() {
         "\0\0\0\0\0\0\0\0\0",
         "<html>hello</html>\r\n\r\n",
     ] {
-        let server = Server::saying(text).await;
-        let seen = check(&server.url("/"), json!({})).await;
-        failed(&seen, Reason::HttpMalformed);
+        let server = Server::with_response(text).await;
+        let observation = check(&server.url("/"), json!({})).await;
+        assert_failed(&observation, Reason::HttpMalformed);
     }
 }
 
 #[tokio::test]
-async fn an_odd_header_is_not_the_end_of_an_answer() {
-    for odd in [
+async fn malformed_headers_are_tolerated() {
+    for malformed in [
         "X-Policy: a;\r\n b\r\n",
         "X-Policy:\r\n\ta\r\n",
         "Server : x\r\n",
@@ -242,105 +242,105 @@ async fn an_odd_header_is_not_the_end_of_an_answer() {
         ": no name\r\n",
         " folded, but what?\r\n",
     ] {
-        let server = Server::saying(answer("200 OK", &format!("{odd}X-Next: 1\r\n"), "fine")).await;
-        let next = json!({ "expect": { "body": "fine", "headers": { "x-next": "1" } } });
-        ended(&check(&server.url("/"), next).await, Outcome::Ok, None);
+        let server = Server::with_response(http_response("200 OK", &format!("{malformed}X-Next: 1\r\n"), "fine")).await;
+        let overrides = json!({ "expect": { "body": "fine", "headers": { "x-next": "1" } } });
+        assert_outcome(&check(&server.url("/"), overrides).await, Outcome::Ok, None);
     }
 
-    let folded = answer("200 OK", "X-Policy: a;\r\n\t b\r\nServer : x\r\n", "");
-    let server = Server::saying(folded).await;
-    let read = json!({ "expect": { "headers": { "x-policy": "a; b", "server": "x" } } });
-    ended(&check(&server.url("/"), read).await, Outcome::Ok, None);
+    let folded = http_response("200 OK", "X-Policy: a;\r\n\t b\r\nServer : x\r\n", "");
+    let server = Server::with_response(folded).await;
+    let overrides = json!({ "expect": { "headers": { "x-policy": "a; b", "server": "x" } } });
+    assert_outcome(&check(&server.url("/"), overrides).await, Outcome::Ok, None);
 }
 
 #[tokio::test]
-async fn chunks_count_where_a_length_is_told_as_well() {
+async fn chunked_encoding_overrides_content_length() {
     for name in ["Transfer-Encoding", "Transfer-Encoding "] {
-        let both = format!(
+        let raw_response = format!(
             "HTTP/1.1 200 OK\r\nContent-Length: 2\r\n{name}: chunked\r\n\r\n4\r\nfine\r\n0\r\n\r\n"
         );
-        let server = Server::saying(both).await;
-        let seen = check(&server.url("/"), json!({ "expect": { "body": "fine" } })).await;
-        ended(&seen, Outcome::Ok, None);
-        assert_eq!(seen.body_bytes, 4);
+        let server = Server::with_response(raw_response).await;
+        let observation = check(&server.url("/"), json!({ "expect": { "body": "fine" } })).await;
+        assert_outcome(&observation, Outcome::Ok, None);
+        assert_eq!(observation.body_bytes, 4);
     }
 }
 
 #[tokio::test]
-async fn a_failed_answer_is_reported_though_its_body_hangs() {
-    let server = hung_after("HTTP/1.1 500 Oh\r\nContent-Length: 99\r\n\r\nhalf").await;
-    let began = monotonic();
-    let seen = check(&server.url("/"), json!({})).await;
-    failed(&seen, Reason::Status);
-    assert_eq!(seen.sample, b"half");
-    assert!(began.elapsed() < Duration::from_secs(4), "waited for the timeout");
+async fn error_status_is_reported_without_waiting_for_body() {
+    let server = send_then_hang("HTTP/1.1 500 Oh\r\nContent-Length: 99\r\n\r\nhalf").await;
+    let started_at = monotonic();
+    let observation = check(&server.url("/"), json!({})).await;
+    assert_failed(&observation, Reason::Status);
+    assert_eq!(observation.sample, b"half");
+    assert!(started_at.elapsed() < Duration::from_secs(4), "waited for the timeout");
 }
 
 #[derive(Debug)]
-struct Silent;
+struct HangingResolver;
 
-impl Resolve for Silent {
+impl Resolve for HangingResolver {
     fn resolve<'a>(&'a self, _: &'a str, _: Family) -> BoxFuture<'a, Result<Vec<IpAddr>, Failure>> {
         Box::pin(std::future::pending())
     }
 }
 
 #[tokio::test]
-async fn name_servers_and_handshakes_hang() {
-    let context = context_with(ProbeSettings { resolver: Some(Arc::new(Silent)), ..loopback() });
-    let seen = probe::run(&context, &monitor("http://a.test/", hurried()), &check_id()).await;
-    failed(&seen, Reason::TimeoutResolve);
-    assert!(seen.phases.resolve.is_some() && seen.phases.connect.is_none());
+async fn stalled_dns_and_tls_report_phase_timeouts() {
+    let context = context_with(ProbeSettings { resolver: Some(Arc::new(HangingResolver)), ..loopback_settings() });
+    let observation = probe::run(&context, &monitor("http://a.test/", short_timeout()), &check_id()).await;
+    assert_failed(&observation, Reason::TimeoutResolve);
+    assert!(observation.phases.resolve.is_some() && observation.phases.connect.is_none());
 
-    let server = Server::raw(|stream| async move {
+    let server = Server::spawn(|stream| async move {
         std::future::pending::<()>().await;
         drop(stream);
     })
     .await;
-    let seen = check(&format!("https://{}/", server.address), hurried()).await;
-    failed(&seen, Reason::TimeoutTls);
+    let observation = check(&format!("https://{}/", server.address), short_timeout()).await;
+    assert_failed(&observation, Reason::TimeoutTls);
 }
 
 #[tokio::test]
-async fn a_host_that_stalled_blames_nobody() {
-    let server = hung_after("").await;
-    let context = context();
+async fn stalled_runtime_is_reported_as_agent_fault() {
+    let server = send_then_hang("").await;
+    let context = test_context();
     let spec = monitor(&server.url("/"), json!({ "timeout": "100ms" }));
     let check_id = check_id();
     let stall = async {
         // The runtime is single-threaded, so spinning here blocks the check.
         tokio::task::yield_now().await;
-        let began = monotonic();
-        while began.elapsed() < Duration::from_millis(1_300) {
+        let started_at = monotonic();
+        while started_at.elapsed() < Duration::from_millis(1_300) {
             std::hint::spin_loop();
         }
     };
-    let (seen, ()) = tokio::join!(probe::run(&context, &spec, &check_id), stall);
-    ended(&seen, Outcome::Unsupported, Some(Reason::AgentFault));
-    assert!(seen.message.contains("stalled"), "{}", seen.message);
+    let (observation, ()) = tokio::join!(probe::run(&context, &spec, &check_id), stall);
+    assert_outcome(&observation, Outcome::Unsupported, Some(Reason::AgentFault));
+    assert!(observation.message.contains("stalled"), "{}", observation.message);
 }
 
 #[tokio::test]
-async fn a_hung_target_delays_no_other() {
-    let hung = hung_after("").await;
-    let good = Server::saying(ok("")).await;
-    let context = context();
-    let waiting =
-        Arc::new(Prepared::new(&context, &monitor(&hung.url("/"), json!({ "timeout": "20s" }))));
-    let held: Vec<_> = (0..200)
+async fn hung_target_does_not_delay_other_checks() {
+    let hung_server = send_then_hang("").await;
+    let healthy_server = Server::with_response(ok_response("")).await;
+    let context = test_context();
+    let prepared =
+        Arc::new(PreparedMonitor::new(&context, &monitor(&hung_server.url("/"), json!({ "timeout": "20s" }))));
+    let hung_checks: Vec<_> = (0..200)
         .map(|_| {
-            let (waiting, context) = (Arc::clone(&waiting), context.clone());
-            tokio::spawn(async move { waiting.run(&context, &check_id()).await })
+            let (prepared, context) = (Arc::clone(&prepared), context.clone());
+            tokio::spawn(async move { prepared.run(&context, &check_id()).await })
         })
         .collect();
 
-    let began = monotonic();
+    let started_at = monotonic();
     for _ in 0..20 {
-        ended(&check(&good.url("/"), json!({})).await, Outcome::Ok, None);
+        assert_outcome(&check(&healthy_server.url("/"), json!({})).await, Outcome::Ok, None);
     }
-    assert!(began.elapsed() < Duration::from_secs(10), "{:?}", began.elapsed());
-    assert!(held.iter().all(|check| !check.is_finished()));
-    held.iter().for_each(tokio::task::JoinHandle::abort);
+    assert!(started_at.elapsed() < Duration::from_secs(10), "{:?}", started_at.elapsed());
+    assert!(hung_checks.iter().all(|check| !check.is_finished()));
+    hung_checks.iter().for_each(tokio::task::JoinHandle::abort);
 }
 
 proptest! {
@@ -348,39 +348,39 @@ proptest! {
 
     /// Any response must produce a result for the target, rather than a panic or an agent fault.
     #[test]
-    fn no_answer_panics(
+    fn arbitrary_response_does_not_panic(
         head in prop_oneof![Just(""), Just("HTTP/1.1 200 OK\r\n"), Just("HTTP/1.1 302 F\r\nLocation: ")],
         noise in proptest::collection::vec(any::<u8>(), 0..512),
     ) {
         let runtime = tokio::runtime::Builder::new_current_thread().enable_all().build()?;
-        let seen = runtime.block_on(async {
-            let server = Server::saying([head.as_bytes(), &noise].concat()).await;
+        let observation = runtime.block_on(async {
+            let server = Server::with_response([head.as_bytes(), &noise].concat()).await;
             check(&server.url("/"), json!({ "timeout": "2s" })).await
         });
-        prop_assert_ne!(seen.outcome, Outcome::Unsupported);
-        prop_assert_eq!(seen.reason.is_none(), seen.outcome == Outcome::Ok);
+        prop_assert_ne!(observation.outcome, Outcome::Unsupported);
+        prop_assert_eq!(observation.reason.is_none(), observation.outcome == Outcome::Ok);
     }
 }
 
 #[tokio::test]
-async fn an_answer_in_another_version_is_told_apart() {
-    let server = Server::saying("PRI * HTTP/2.0\r\n\r\nSM\r\n\r\n").await;
-    let seen = check(&server.url("/"), json!({})).await;
-    assert!(matches!(seen.reason, Some(Reason::HttpVersion | Reason::HttpMalformed)), "{seen:?}");
-    let server = Server::saying(answer("101 Switching Protocols", "Upgrade: x\r\n", "")).await;
-    failed(&check(&server.url("/"), json!({})).await, Reason::Status);
+async fn unexpected_protocol_switch_fails_check() {
+    let server = Server::with_response("PRI * HTTP/2.0\r\n\r\nSM\r\n\r\n").await;
+    let observation = check(&server.url("/"), json!({})).await;
+    assert!(matches!(observation.reason, Some(Reason::HttpVersion | Reason::HttpMalformed)), "{observation:?}");
+    let server = Server::with_response(http_response("101 Switching Protocols", "Upgrade: x\r\n", "")).await;
+    assert_failed(&check(&server.url("/"), json!({})).await, Reason::Status);
 }
 
 #[tokio::test]
-async fn many_small_headers_are_no_fault_until_they_are_very_many() {
-    let with = |count: usize| {
+async fn many_headers_are_accepted_up_to_limit() {
+    let response_with_headers = |count: usize| {
         let headers: String = (0..count).map(|n| format!("x-{n}: {n}\r\n")).collect();
-        answer("200 OK", &headers, "fine")
+        http_response("200 OK", &headers, "fine")
     };
-    let server = Server::saying(with(900)).await;
-    let more = json!({ "expect": { "headers": { "x-899": "899" } } });
-    ended(&check(&server.url("/"), more).await, Outcome::Ok, None);
+    let server = Server::with_response(response_with_headers(900)).await;
+    let overrides = json!({ "expect": { "headers": { "x-899": "899" } } });
+    assert_outcome(&check(&server.url("/"), overrides).await, Outcome::Ok, None);
 
-    let server = Server::saying(with(1_100)).await;
-    failed(&check(&server.url("/"), json!({})).await, Reason::HttpHeadersTooLarge);
+    let server = Server::with_response(response_with_headers(1_100)).await;
+    assert_failed(&check(&server.url("/"), json!({})).await, Reason::HttpHeadersTooLarge);
 }

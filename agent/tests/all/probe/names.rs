@@ -1,7 +1,7 @@
 //! Tests the system resolver against a name server on the loopback interface.
 
 use crate::support::serving::{
-    Server, check_id, context_with, ended, failed, loopback, monitor, ok,
+    Server, check_id, context_with, assert_outcome, assert_failed, loopback_settings, monitor, ok_response,
 };
 use hickory_resolver::config::{ConnectionConfig, NameServerConfig, ResolverConfig, ResolverOpts};
 use hickory_resolver::proto::op::{Message, ResponseCode};
@@ -19,7 +19,7 @@ use tokio::net::{TcpSocket, UdpSocket};
 use tokio::sync::mpsc;
 
 /// Returns the test zone's response code and records for a query, or `None` to drop the query.
-fn zone(name: &Name, kind: RecordType) -> Option<(ResponseCode, Vec<Record>)> {
+fn test_zone(name: &Name, kind: RecordType) -> Option<(ResponseCode, Vec<Record>)> {
     let a = |text: &str| RData::A(A(text.parse().expect("an address")));
     let aaaa = |text: &str| RData::AAAA(AAAA(text.parse().expect("an address")));
     let alias = |to: &str| RData::CNAME(CNAME(Name::from_ascii(to).expect("a name")));
@@ -42,9 +42,9 @@ fn zone(name: &Name, kind: RecordType) -> Option<(ResponseCode, Vec<Record>)> {
         }
         ("alias.test", _) => (ResponseCode::NoError, vec![alias("inside.test.")]),
         ("inside.test", RecordType::A) => (ResponseCode::NoError, vec![a("10.0.0.1")]),
-        (ring, _) if ring.starts_with("ring") => {
+        (host, _) if host.starts_with("ring") => {
             // A CNAME loop of eight names.
-            let number: u32 = ring[4..5].parse().expect("a digit");
+            let number: u32 = host[4..5].parse().expect("a digit");
             (ResponseCode::NoError, vec![alias(&format!("ring{}.test.", (number + 1) % 8))])
         }
         ("loop.test", _) => (ResponseCode::NoError, vec![alias("pool.test.")]),
@@ -70,12 +70,12 @@ fn record(name: &Name, data: RData) -> Record {
 }
 
 /// Starts a name server that serves [`test_zone`] until the test ends.
-async fn name_server() -> SocketAddr {
-    serving(zone).await
+async fn start_name_server() -> SocketAddr {
+    serve_zone(test_zone).await
 }
 
 /// Starts a name server that answers queries using `zone` until the test ends.
-async fn serving(
+async fn serve_zone(
     zone: impl Fn(&Name, RecordType) -> Option<(ResponseCode, Vec<Record>)> + Send + 'static,
 ) -> SocketAddr {
     let socket = UdpSocket::bind("127.0.0.1:0").await.expect("a free port");
@@ -83,16 +83,16 @@ async fn serving(
     tokio::spawn(async move {
         let mut buffer = [0; 4096];
         while let Ok((length, from)) = socket.recv_from(&mut buffer).await {
-            let Ok(asked) = Message::from_vec(&buffer[..length]) else { continue };
-            let query = asked.queries[0].clone();
+            let Ok(request) = Message::from_vec(&buffer[..length]) else { continue };
+            let query = request.queries[0].clone();
             let Some((code, records)) = zone(query.name(), query.query_type()) else { continue };
 
-            let mut answer = Message::response(asked.metadata.id, asked.metadata.op_code);
-            answer.metadata.response_code = code;
-            answer.metadata.recursion_available = true;
-            answer.add_query(query);
-            answer.add_answers(records);
-            let bytes = answer.to_vec().expect("an answer");
+            let mut response = Message::response(request.metadata.id, request.metadata.op_code);
+            response.metadata.response_code = code;
+            response.metadata.recursion_available = true;
+            response.add_query(query);
+            response.add_answers(records);
+            let bytes = response.to_vec().expect("an answer");
             drop(socket.send_to(&bytes, from).await);
         }
     });
@@ -100,37 +100,37 @@ async fn serving(
 }
 
 /// Returns a context that uses `server` as its only name server.
-fn asking(server: SocketAddr, mut by: ConnectionConfig) -> ProbeContext {
-    by.port = server.port();
-    let server = NameServerConfig::new(server.ip(), true, vec![by]);
+fn context_with_server(server: SocketAddr, mut connection: ConnectionConfig) -> ProbeContext {
+    connection.port = server.port();
+    let server = NameServerConfig::new(server.ip(), true, vec![connection]);
     let resolver = SystemResolver::with_config(
         ResolverConfig::from_name_servers(vec![server]),
         ResolverOpts::default(),
     );
-    context_with(ProbeSettings { resolver: Some(Arc::new(resolver)), ..loopback() })
+    context_with(ProbeSettings { resolver: Some(Arc::new(resolver)), ..loopback_settings() })
 }
 
 async fn check_name(context: &ProbeContext, name: &str, port: u16) -> Observation {
     let spec = monitor(&format!("http://{name}:{port}/"), json!({ "timeout": "2s" }));
-    let seen = probe::run(context, &spec, &check_id()).await;
-    assert!(seen.phases.resolve.is_some(), "{seen:?}");
-    seen
+    let observation = probe::run(context, &spec, &check_id()).await;
+    assert!(observation.phases.resolve.is_some(), "{observation:?}");
+    observation
 }
 
 #[tokio::test]
-async fn a_name_is_looked_up_and_reached() {
-    let server = Server::saying(ok("")).await;
-    let context = asking(name_server().await, ConnectionConfig::udp());
+async fn resolved_name_is_connected_to() {
+    let server = Server::with_response(ok_response("")).await;
+    let context = context_with_server(start_name_server().await, ConnectionConfig::udp());
     for name in ["good.test", "v4.test.", "GOOD.test", "lame6.test", "my_app.test", "-dash-.test"] {
-        let seen = check_name(&context, name, server.address.port()).await;
-        ended(&seen, Outcome::Ok, None);
-        assert_eq!(seen.address, Some(server.address));
+        let observation = check_name(&context, name, server.address.port()).await;
+        assert_outcome(&observation, Outcome::Ok, None);
+        assert_eq!(observation.address, Some(server.address));
     }
 }
 
 #[tokio::test]
-async fn each_trouble_with_a_name_has_its_reason() {
-    let context = asking(name_server().await, ConnectionConfig::udp());
+async fn dns_failures_report_specific_reasons() {
+    let context = context_with_server(start_name_server().await, ConnectionConfig::udp());
     for (name, reason) in [
         // There has been no response yet, so this case relies on the health query.
         ("silent.test", Reason::TimeoutResolve),
@@ -142,155 +142,155 @@ async fn each_trouble_with_a_name_has_its_reason() {
         ("refused.test", Reason::DnsRefused),
         ("silent.test", Reason::TimeoutResolve),
     ] {
-        let seen = check_name(&context, name, 80).await;
-        failed(&seen, reason);
-        assert!(seen.address.is_none() && seen.phases.connect.is_none(), "{seen:?}");
+        let observation = check_name(&context, name, 80).await;
+        assert_failed(&observation, reason);
+        assert!(observation.address.is_none() && observation.phases.connect.is_none(), "{observation:?}");
     }
 }
 
 #[tokio::test]
-async fn name_servers_of_ours_that_are_silent_accuse_no_target() {
+async fn unresponsive_system_servers_report_agent_fault() {
     let silent = UdpSocket::bind("127.0.0.1:0").await.expect("a free port");
-    let context = asking(silent.local_addr().expect("its address"), ConnectionConfig::udp());
+    let context = context_with_server(silent.local_addr().expect("its address"), ConnectionConfig::udp());
     // `.invalid` is resolved locally, so this result must not mark the servers as healthy.
-    failed(&check_name(&context, "a.invalid", 80).await, Reason::DnsNxdomain);
-    let seen = check_name(&context, "good.test", 80).await;
-    ended(&seen, Outcome::Unsupported, Some(Reason::AgentFault));
+    assert_failed(&check_name(&context, "a.invalid", 80).await, Reason::DnsNxdomain);
+    let observation = check_name(&context, "good.test", 80).await;
+    assert_outcome(&observation, Outcome::Unsupported, Some(Reason::AgentFault));
 }
 
 #[tokio::test]
-async fn name_servers_of_ours_that_serve_nobody_accuse_no_target() {
+async fn failing_system_servers_report_agent_fault() {
     for code in [ResponseCode::Refused, ResponseCode::ServFail] {
-        let names = serving(move |_, _| Some((code, Vec::new()))).await;
-        let context = asking(names, ConnectionConfig::udp());
+        let dns_server = serve_zone(move |_, _| Some((code, Vec::new()))).await;
+        let context = context_with_server(dns_server, ConnectionConfig::udp());
         // Check twice, because the first error response must not mark the servers as healthy.
         for _ in 0..2 {
-            let seen = check_name(&context, "good.test", 80).await;
-            ended(&seen, Outcome::Unsupported, Some(Reason::AgentFault));
+            let observation = check_name(&context, "good.test", 80).await;
+            assert_outcome(&observation, Outcome::Unsupported, Some(Reason::AgentFault));
         }
     }
 }
 
 #[tokio::test]
-async fn name_servers_of_ours_that_serve_others_accuse_the_one_name() {
+async fn error_rcode_is_target_failure_when_servers_are_healthy() {
     for (name, reason) in
         [("refused.test", Reason::DnsRefused), ("broken.test", Reason::DnsServfail)]
     {
         // Use a new resolver, which has no recorded responses.
-        let context = asking(name_server().await, ConnectionConfig::udp());
-        failed(&check_name(&context, name, 80).await, reason);
+        let context = context_with_server(start_name_server().await, ConnectionConfig::udp());
+        assert_failed(&check_name(&context, name, 80).await, reason);
     }
 
     // A recent valid response also marks the servers as healthy, even if they refuse the root
     // query.
-    let names = serving(|name, kind| match name.is_root() {
+    let dns_server = serve_zone(|name, kind| match name.is_root() {
         true => Some((ResponseCode::Refused, Vec::new())),
-        false => zone(name, kind),
+        false => test_zone(name, kind),
     })
     .await;
-    let context = asking(names, ConnectionConfig::udp());
-    let seen = check_name(&context, "refused.test", 80).await;
-    ended(&seen, Outcome::Unsupported, Some(Reason::AgentFault));
-    failed(&check_name(&context, "none.test", 80).await, Reason::DnsNxdomain);
-    failed(&check_name(&context, "refused.test", 80).await, Reason::DnsRefused);
+    let context = context_with_server(dns_server, ConnectionConfig::udp());
+    let observation = check_name(&context, "refused.test", 80).await;
+    assert_outcome(&observation, Outcome::Unsupported, Some(Reason::AgentFault));
+    assert_failed(&check_name(&context, "none.test", 80).await, Reason::DnsNxdomain);
+    assert_failed(&check_name(&context, "refused.test", 80).await, Reason::DnsRefused);
 }
 
 #[tokio::test]
-async fn a_doubt_about_our_name_servers_ends_with_the_check() {
-    let names =
-        serving(|name, _| (!name.is_root()).then_some((ResponseCode::Refused, Vec::new()))).await;
-    let context = asking(names, ConnectionConfig::udp());
+async fn health_query_respects_check_timeout() {
+    let dns_server =
+        serve_zone(|name, _| (!name.is_root()).then_some((ResponseCode::Refused, Vec::new()))).await;
+    let context = context_with_server(dns_server, ConnectionConfig::udp());
     let spec = monitor("http://good.test/", json!({ "timeout": "300ms" }));
-    let seen = probe::run(&context, &spec, &check_id()).await;
-    ended(&seen, Outcome::Unsupported, Some(Reason::AgentFault));
-    assert!(seen.phases.resolve < Some(Duration::from_secs(1)), "{seen:?}");
+    let observation = probe::run(&context, &spec, &check_id()).await;
+    assert_outcome(&observation, Outcome::Unsupported, Some(Reason::AgentFault));
+    assert!(observation.phases.resolve < Some(Duration::from_secs(1)), "{observation:?}");
 }
 
 #[tokio::test]
-async fn a_lost_question_fails_nobody_who_asks_the_same() {
-    let server = Server::saying(ok("")).await;
-    let (lost, mut losses) = mpsc::unbounded_channel();
-    let seen_kinds = Mutex::new(BTreeSet::new());
+async fn dropped_query_does_not_affect_concurrent_lookup() {
+    let server = Server::with_response(ok_response("")).await;
+    let (dropped_tx, mut dropped_rx) = mpsc::unbounded_channel();
+    let seen_types = Mutex::new(BTreeSet::new());
     // Drop the first query for each record type.
-    let names = serving(move |name, kind| {
-        if seen_kinds.lock().expect("the types").insert(kind.to_string()) {
-            lost.send(kind).expect("the test waits");
+    let dns_server = serve_zone(move |name, kind| {
+        if seen_types.lock().expect("the types").insert(kind.to_string()) {
+            dropped_tx.send(kind).expect("the test waits");
             return None;
         }
-        zone(name, kind)
+        test_zone(name, kind)
     })
     .await;
-    let context = asking(names, ConnectionConfig::udp());
+    let context = context_with_server(dns_server, ConnectionConfig::udp());
 
     // A running blocking task stops the paused clock from auto-advancing, which prevents retries.
-    let (go_on, wait) = std::sync::mpsc::channel::<()>();
-    let waits = tokio::task::spawn_blocking(move || wait.recv());
+    let (release_tx, release_rx) = std::sync::mpsc::channel::<()>();
+    let blocker = tokio::task::spawn_blocking(move || release_rx.recv());
     tokio::time::pause();
 
     let port = server.address.port();
-    let unlucky = check_name(&context, "good.test", port);
-    let other = async {
+    let first_check = check_name(&context, "good.test", port);
+    let second_check = async {
         for _ in [RecordType::A, RecordType::AAAA] {
-            losses.recv().await.expect("a loss");
+            dropped_rx.recv().await.expect("a loss");
         }
         check_name(&context, "good.test", port).await
     };
     tokio::select! {
-        seen = other => ended(&seen, Outcome::Ok, None),
-        seen = unlucky => panic!("nobody answered that one: {seen:?}"),
+        observation = second_check => assert_outcome(&observation, Outcome::Ok, None),
+        observation = first_check => panic!("nobody answered that one: {observation:?}"),
     }
 
-    drop(go_on);
-    assert!(waits.await.is_ok_and(|waited| waited.is_err()));
+    drop(release_tx);
+    assert!(blocker.await.is_ok_and(|result| result.is_err()));
 }
 
 #[tokio::test]
-async fn a_search_list_is_for_names_with_few_dots() {
-    let server = Server::saying(ok("")).await;
+async fn search_list_applies_only_below_ndots() {
+    let server = Server::with_response(ok_response("")).await;
     let port = server.address.port();
-    let names = name_server().await;
+    let dns_server = start_name_server().await;
     // Use the settings that Docker and Kubernetes write. By default, one dot makes a name fully
     // qualified.
-    for (ndots, dotted) in [(1, Err(Reason::DnsNxdomain)), (5, Ok(()))] {
-        let mut by = ConnectionConfig::udp();
-        by.port = names.port();
-        let names = NameServerConfig::new(names.ip(), true, vec![by]);
+    for (ndots, expected) in [(1, Err(Reason::DnsNxdomain)), (5, Ok(()))] {
+        let mut connection = ConnectionConfig::udp();
+        connection.port = dns_server.port();
+        let server_config = NameServerConfig::new(dns_server.ip(), true, vec![connection]);
         let search = vec![Name::from_ascii("test.").expect("a name")];
-        let config = ResolverConfig::from_parts(None, search, vec![names]);
+        let config = ResolverConfig::from_parts(None, search, vec![server_config]);
         let mut options = ResolverOpts::default();
         options.ndots = ndots;
         let resolver = Arc::new(SystemResolver::with_config(config, options));
-        let context = context_with(ProbeSettings { resolver: Some(resolver), ..loopback() });
+        let context = context_with(ProbeSettings { resolver: Some(resolver), ..loopback_settings() });
 
         for name in ["good", "good.test", "good.test."] {
-            ended(&check_name(&context, name, port).await, Outcome::Ok, None);
+            assert_outcome(&check_name(&context, name, port).await, Outcome::Ok, None);
         }
-        let seen = check_name(&context, "sub.good", port).await;
-        match dotted {
-            Ok(()) => ended(&seen, Outcome::Ok, None),
-            Err(reason) => failed(&seen, reason),
+        let observation = check_name(&context, "sub.good", port).await;
+        match expected {
+            Ok(()) => assert_outcome(&observation, Outcome::Ok, None),
+            Err(reason) => assert_failed(&observation, reason),
         }
     }
 }
 
 #[tokio::test]
-async fn an_alias_leads_no_further_than_its_address_may() {
-    let context = asking(name_server().await, ConnectionConfig::udp());
+async fn cname_targets_are_subject_to_egress_policy() {
+    let context = context_with_server(start_name_server().await, ConnectionConfig::udp());
     for name in ["alias.test", "mixed.test"] {
-        let seen = check_name(&context, name, 80).await;
-        ended(&seen, Outcome::Policy, Some(Reason::PolicyAddress));
+        let observation = check_name(&context, name, 80).await;
+        assert_outcome(&observation, Outcome::Policy, Some(Reason::PolicyAddress));
     }
     for name in ["loop.test", "ring0.test"] {
-        failed(&check_name(&context, name, 80).await, Reason::DnsNoAddress);
+        assert_failed(&check_name(&context, name, 80).await, Reason::DnsNoAddress);
     }
 }
 
 #[tokio::test]
-async fn name_servers_of_ours_that_are_gone_accuse_no_target() {
+async fn unreachable_system_servers_report_agent_fault() {
     // Use TCP so that the connection is refused. Over UDP, the query would just time out.
     let socket = TcpSocket::new_v4().expect("a socket");
     socket.bind("127.0.0.1:0".parse().expect("an address")).expect("a free port");
-    let context = asking(socket.local_addr().expect("its address"), ConnectionConfig::tcp());
-    let seen = check_name(&context, "good.test", 80).await;
-    ended(&seen, Outcome::Unsupported, Some(Reason::AgentFault));
+    let context = context_with_server(socket.local_addr().expect("its address"), ConnectionConfig::tcp());
+    let observation = check_name(&context, "good.test", 80).await;
+    assert_outcome(&observation, Outcome::Unsupported, Some(Reason::AgentFault));
 }

@@ -2,7 +2,7 @@
 //! location, fixed address or proxy.
 
 use crate::support::serving::{
-    Names, Server, check, check_id, context, context_with, ended, loopback, monitor, redirect,
+    FakeResolver, Server, check, check_id, test_context, context_with, assert_outcome, loopback_settings, monitor, redirect,
 };
 use hyperverge_agent::probe::{self, ProbeSettings};
 use hyperverge_protocol::monitor::MonitorSpec;
@@ -12,7 +12,7 @@ use std::sync::Arc;
 use std::sync::atomic::{AtomicUsize, Ordering::SeqCst};
 
 /// Denied hosts, written as they would appear after `http://`.
-const HOSTS: &[&str] = &[
+const DENIED_HOSTS: &[&str] = &[
     "[::ffff:169.254.169.254]",
     "[::ffff:a9fe:a9fe]",
     "[64:ff9b::a9fe:a9fe]",
@@ -59,7 +59,7 @@ const HOSTS: &[&str] = &[
 ];
 
 /// Loopback hosts, which the test context allows but the default policy denies.
-const LOOPBACK: &[&str] = &[
+const LOOPBACK_HOSTS: &[&str] = &[
     "127.0.0.1",
     "127.1",
     "0177.0.0.1",
@@ -71,7 +71,7 @@ const LOOPBACK: &[&str] = &[
     "[::ffff:127.0.0.1]",
 ];
 
-const TEXTS: &[&str] = &[
+const INVALID_URLS: &[&str] = &[
     "//host",
     "http:///x",
     "file:///etc/passwd",
@@ -86,103 +86,103 @@ const TEXTS: &[&str] = &[
 ];
 
 /// Deserialises a monitor without validating it.
-fn unchecked(spec: &Value) -> MonitorSpec {
+fn unvalidated_spec(spec: &Value) -> MonitorSpec {
     serde_json::from_value(spec.clone()).expect("a monitor's shape")
 }
 
 /// Asserts that the check was blocked by policy or validation before making any connection.
 #[track_caller]
-fn stayed_here(seen: &Observation, what: &str) {
-    let by_rule = matches!(
-        (seen.outcome, seen.reason),
+fn assert_blocked(observation: &Observation, case: &str) {
+    let is_blocked = matches!(
+        (observation.outcome, observation.reason),
         (Outcome::Policy, Some(Reason::PolicyAddress))
             | (Outcome::Unsupported, Some(Reason::UnsupportedSpec))
     );
-    assert!(by_rule && seen.address.is_none(), "{what}: {seen:?}");
+    assert!(is_blocked && observation.address.is_none(), "{case}: {observation:?}");
 }
 
 #[tokio::test]
-async fn as_a_target() {
-    let context = context();
-    let strict = context_with(ProbeSettings { egress: Default::default(), ..loopback() });
-    let targets = HOSTS.iter().map(|host| (&context, format!("http://{host}/")));
-    let loopback = LOOPBACK.iter().map(|host| (&strict, format!("http://{host}/")));
-    let texts = TEXTS.iter().map(|text| (&context, (*text).to_owned()));
+async fn denied_hosts_are_blocked_as_targets() {
+    let context = test_context();
+    let strict = context_with(ProbeSettings { egress: Default::default(), ..loopback_settings() });
+    let targets = DENIED_HOSTS.iter().map(|host| (&context, format!("http://{host}/")));
+    let loopback = LOOPBACK_HOSTS.iter().map(|host| (&strict, format!("http://{host}/")));
+    let invalid_urls = INVALID_URLS.iter().map(|text| (&context, (*text).to_owned()));
 
-    for (context, target) in targets.chain(loopback).chain(texts) {
+    for (context, target) in targets.chain(loopback).chain(invalid_urls) {
         for http in [json!({}), json!({ "version": "3" }), json!({ "proxy": "http://127.0.0.1:9" })]
         {
-            let spec = unchecked(&json!({ "name": "shop", "target": target, "http": http }));
-            stayed_here(&probe::run(context, &spec, &check_id()).await, &target);
-            let secure = unchecked(&json!({
+            let spec = unvalidated_spec(&json!({ "name": "shop", "target": target, "http": http }));
+            assert_blocked(&probe::run(context, &spec, &check_id()).await, &target);
+            let https_spec = unvalidated_spec(&json!({
                 "name": "shop", "target": target.replacen("http:", "https:", 1), "http": http,
             }));
-            stayed_here(&probe::run(context, &secure, &check_id()).await, &target);
+            assert_blocked(&probe::run(context, &https_spec, &check_id()).await, &target);
         }
     }
 }
 
 #[tokio::test]
-async fn as_where_a_redirect_leads() {
-    let hosts = HOSTS.iter().map(|host| format!("http://{host}/"));
-    let relative = HOSTS.iter().map(|host| format!("//{host}/"));
+async fn denied_hosts_are_blocked_as_redirect_targets() {
+    let hosts = DENIED_HOSTS.iter().map(|host| format!("http://{host}/"));
+    let relative = DENIED_HOSTS.iter().map(|host| format!("//{host}/"));
     // Skip URLs that are acceptable as locations: `//host` is valid, and `http:///x` and
     // backslashes are normalised as in browsers. The resulting host is then checked as usual.
-    let repaired = |text: &str| ["//host", "///x", "\\"].iter().any(|part| text.contains(part));
-    let texts = TEXTS.iter().filter(|text| !repaired(text));
-    let texts = texts.map(|text| (*text).to_owned());
+    let is_normalised = |text: &str| ["//host", "///x", "\\"].iter().any(|part| text.contains(part));
+    let invalid_urls = INVALID_URLS.iter().filter(|text| !is_normalised(text));
+    let invalid_urls = invalid_urls.map(|text| (*text).to_owned());
 
-    for location in hosts.chain(relative).chain(texts) {
-        let asked = Arc::new(AtomicUsize::new(0));
-        let count = Arc::clone(&asked);
-        let away = location.clone();
-        let server = Server::answering(move |_| {
+    for location in hosts.chain(relative).chain(invalid_urls) {
+        let request_count = Arc::new(AtomicUsize::new(0));
+        let count = Arc::clone(&request_count);
+        let redirect_url = location.clone();
+        let server = Server::with_handler(move |_| {
             count.fetch_add(1, SeqCst);
-            redirect(302, &away)
+            redirect(302, &redirect_url)
         })
         .await;
 
-        let seen = check(&server.url("/"), json!({})).await;
-        let refused = matches!(
-            (seen.outcome, seen.reason),
+        let observation = check(&server.url("/"), json!({})).await;
+        let is_blocked = matches!(
+            (observation.outcome, observation.reason),
             (Outcome::Policy, Some(Reason::PolicyAddress))
                 | (Outcome::Fail, Some(Reason::RedirectInvalid))
         );
-        assert!(refused, "{location}: {seen:?}");
-        assert_eq!((seen.redirects, seen.address), (0, Some(server.address)), "{location}");
-        assert_eq!(asked.load(SeqCst), 1, "{location}");
+        assert!(is_blocked, "{location}: {observation:?}");
+        assert_eq!((observation.redirects, observation.address), (0, Some(server.address)), "{location}");
+        assert_eq!(request_count.load(SeqCst), 1, "{location}");
     }
 }
 
 #[tokio::test]
-async fn as_an_address_to_use_or_a_proxy() {
-    let context = context();
-    for host in HOSTS {
-        let bare = host.trim_matches(['[', ']']);
-        if bare.parse::<std::net::IpAddr>().is_ok() {
-            let spec = unchecked(&json!({
-                "name": "shop", "target": "http://far.test/", "network": { "addresses": [bare] },
+async fn denied_hosts_are_blocked_as_fixed_address_or_proxy() {
+    let context = test_context();
+    for host in DENIED_HOSTS {
+        let address = host.trim_matches(['[', ']']);
+        if address.parse::<std::net::IpAddr>().is_ok() {
+            let spec = unvalidated_spec(&json!({
+                "name": "shop", "target": "http://far.test/", "network": { "addresses": [address] },
             }));
-            stayed_here(&probe::run(&context, &spec, &check_id()).await, host);
+            assert_blocked(&probe::run(&context, &spec, &check_id()).await, host);
         }
         for scheme in ["http", "https", "socks5"] {
-            let spec = unchecked(&json!({
+            let spec = unvalidated_spec(&json!({
                 "name": "shop", "target": "http://far.test/",
                 "http": { "proxy": format!("{scheme}://{host}:3128") },
             }));
-            let what = format!("{scheme} {host}");
-            stayed_here(&probe::run(&context, &spec, &check_id()).await, &what);
+            let case = format!("{scheme} {host}");
+            assert_blocked(&probe::run(&context, &spec, &check_id()).await, &case);
         }
     }
 }
 
 #[tokio::test]
-async fn a_name_is_asked_once_for_each_connection_and_judged_each_time() {
-    let server = Server::answering(|_| redirect(302, "/again")).await;
-    let resolver = Names::of(&[("rebind.test", &[&["127.0.0.1"], &["10.0.0.1"]])]);
-    let context = context_with(ProbeSettings { resolver: Some(resolver), ..loopback() });
+async fn dns_rebinding_during_redirect_is_blocked() {
+    let server = Server::with_handler(|_| redirect(302, "/again")).await;
+    let resolver = FakeResolver::from_entries(&[("rebind.test", &[&["127.0.0.1"], &["10.0.0.1"]])]);
+    let context = context_with(ProbeSettings { resolver: Some(resolver), ..loopback_settings() });
     let target = format!("http://rebind.test:{}/", server.address.port());
-    let seen = probe::run(&context, &monitor(&target, json!({})), &check_id()).await;
-    ended(&seen, Outcome::Policy, Some(Reason::PolicyAddress));
-    assert_eq!((seen.redirects, seen.status), (1, Some(302)));
+    let observation = probe::run(&context, &monitor(&target, json!({})), &check_id()).await;
+    assert_outcome(&observation, Outcome::Policy, Some(Reason::PolicyAddress));
+    assert_eq!((observation.redirects, observation.status), (1, Some(302)));
 }

@@ -1,8 +1,8 @@
 //! Tests the TCP probe against scripted servers.
 
-use crate::probe::tls::{serve_tls, trusting};
-use crate::support::certificates::Authority;
-use crate::support::serving::{Server, check_id, context, ended, failed, monitor};
+use crate::probe::tls::{accept_tls, context_with_ca};
+use crate::support::certificates::TestCa;
+use crate::support::serving::{Server, check_id, test_context, assert_outcome, assert_failed, monitor};
 use futures_util::future::join_all;
 use hyperverge_agent::probe::{self, ProbeContext};
 use hyperverge_ports::ReservedPort;
@@ -16,7 +16,7 @@ use std::sync::Arc;
 use tokio::io::{AsyncReadExt, AsyncWriteExt};
 use tokio::net::TcpStream;
 
-fn with(mut spec: Value, kind: &str) -> Value {
+fn with_kind(mut spec: Value, kind: &str) -> Value {
     spec["kind"] = kind.into();
     spec
 }
@@ -26,68 +26,68 @@ pub(crate) async fn check(
     context: &ProbeContext,
     kind: &str,
     server: &Server,
-    more: Value,
+    overrides: Value,
 ) -> Observation {
     let target = format!("good.test:{}", server.address.port());
-    probe::run(context, &monitor(&target, with(more, kind)), &check_id()).await
+    probe::run(context, &monitor(&target, with_kind(overrides, kind)), &check_id()).await
 }
 
-async fn check_plain(server: &Server, more: Value) -> Observation {
+async fn check_plain(server: &Server, overrides: Value) -> Observation {
     let target = server.address.to_string();
-    probe::run(&context(), &monitor(&target, with(more, "tcp")), &check_id()).await
+    probe::run(&test_context(), &monitor(&target, with_kind(overrides, "tcp")), &check_id()).await
 }
 
-fn steps(steps: Value) -> Value {
+fn with_steps(steps: Value) -> Value {
     json!({ "timeout": "2s", "tcp": { "steps": steps } })
 }
 
 /// Starts a server that sends `text` and then waits for the client to disconnect.
-async fn hanging(text: &'static [u8]) -> Server {
-    Server::raw(move |mut stream| async move {
+async fn send_then_hang(text: &'static [u8]) -> Server {
+    Server::spawn(move |mut stream| async move {
         drop(stream.write_all(text).await);
-        until_gone(&mut stream).await;
+        wait_for_close(&mut stream).await;
     })
     .await
 }
 
-async fn until_gone(stream: &mut TcpStream) {
-    let mut rest = [0; 256];
-    while stream.read(&mut rest).await.is_ok_and(|n| n > 0) {}
+async fn wait_for_close(stream: &mut TcpStream) {
+    let mut buffer = [0; 256];
+    while stream.read(&mut buffer).await.is_ok_and(|n| n > 0) {}
 }
 
 /// Starts a server that sends `text` and then closes the connection cleanly.
-async fn closing(text: &'static [u8]) -> Server {
-    Server::raw(move |mut stream| async move {
+async fn send_then_close(text: &'static [u8]) -> Server {
+    Server::spawn(move |mut stream| async move {
         drop(stream.write_all(text).await);
         drop(stream.shutdown().await);
-        until_gone(&mut stream).await;
+        wait_for_close(&mut stream).await;
     })
     .await
 }
 
 /// Starts a server that sends `text`, waits for a reply and then resets the connection.
-async fn resetting(text: &'static [u8]) -> Server {
-    Server::raw(move |mut stream| async move {
+async fn send_then_reset(text: &'static [u8]) -> Server {
+    Server::spawn(move |mut stream| async move {
         drop(stream.write_all(text).await);
-        let mut word = [0; 1];
-        drop(stream.read(&mut word).await);
+        let mut buffer = [0; 1];
+        drop(stream.read(&mut buffer).await);
         drop(stream.set_zero_linger());
     })
     .await
 }
 
 /// Starts a server that immediately sends a greeting containing one byte of TCP urgent data.
-fn urgent() -> std::net::SocketAddr {
+fn urgent_data_server() -> std::net::SocketAddr {
     let listener = TcpListener::bind("127.0.0.1:0").expect("a free port");
     let address = listener.local_addr().expect("its address");
     std::thread::spawn(move || {
-        let say = |stream: &std::net::TcpStream, text: &[u8], how| {
-            send(stream.as_raw_fd(), text, how).expect("a client")
+        let send_with_flags = |stream: &std::net::TcpStream, text: &[u8], flags| {
+            send(stream.as_raw_fd(), text, flags).expect("a client")
         };
         while let Ok((mut stream, _)) = listener.accept() {
-            say(&stream, b"220 hel", MsgFlags::empty());
-            say(&stream, b"!", MsgFlags::MSG_OOB);
-            say(&stream, b"lo ready\r\n", MsgFlags::empty());
+            send_with_flags(&stream, b"220 hel", MsgFlags::empty());
+            send_with_flags(&stream, b"!", MsgFlags::MSG_OOB);
+            send_with_flags(&stream, b"lo ready\r\n", MsgFlags::empty());
             // Wait for the client to disconnect.
             drop(stream.read(&mut [0]));
         }
@@ -96,32 +96,32 @@ fn urgent() -> std::net::SocketAddr {
 }
 
 #[tokio::test]
-async fn what_lies_behind_an_urgent_byte_is_read() {
-    let target = urgent().to_string();
-    let spec = monitor(&target, with(steps(json!([{ "expect": "lo ready" }])), "tcp"));
+async fn data_after_urgent_byte_is_read() {
+    let target = urgent_data_server().to_string();
+    let spec = monitor(&target, with_kind(with_steps(json!([{ "expect": "lo ready" }])), "tcp"));
     for _ in 0..50 {
-        let seen = probe::run(&context(), &spec, &check_id()).await;
-        ended(&seen, Outcome::Ok, None);
-        assert_eq!(seen.body_bytes, 17);
+        let observation = probe::run(&test_context(), &spec, &check_id()).await;
+        assert_outcome(&observation, Outcome::Ok, None);
+        assert_eq!(observation.body_bytes, 17);
     }
 }
 
 #[tokio::test]
-async fn a_connection_is_enough() {
-    let server = hanging(b"").await;
-    let seen = check_plain(&server, json!({})).await;
-    ended(&seen, Outcome::Ok, None);
-    assert!(seen.phases.connect.is_some() && seen.phases.processing.is_none());
-    assert_eq!((seen.address, seen.body_bytes), (Some(server.address), 0));
+async fn check_without_steps_succeeds_on_connect() {
+    let server = send_then_hang(b"").await;
+    let observation = check_plain(&server, json!({})).await;
+    assert_outcome(&observation, Outcome::Ok, None);
+    assert!(observation.phases.connect.is_some() && observation.phases.processing.is_none());
+    assert_eq!((observation.address, observation.body_bytes), (Some(server.address), 0));
 }
 
 #[tokio::test]
-async fn a_dialogue_goes_step_by_step() {
-    let server = Server::raw(|mut stream| async move {
+async fn send_and_expect_steps_run_in_order() {
+    let server = Server::spawn(|mut stream| async move {
         drop(stream.write_all(b"220 here\r\n").await);
-        let mut said = [0; 64];
-        while let Ok(count @ 1..) = stream.read(&mut said).await {
-            let echo: Vec<u8> = said[..count].iter().rev().copied().collect();
+        let mut buffer = [0; 64];
+        while let Ok(count @ 1..) = stream.read(&mut buffer).await {
+            let echo: Vec<u8> = buffer[..count].iter().rev().copied().collect();
             if stream.write_all(&echo).await.is_err() {
                 return;
             }
@@ -129,126 +129,126 @@ async fn a_dialogue_goes_step_by_step() {
     })
     .await;
 
-    let dialogue = json!([
+    let script = json!([
         { "expect_regex": "^220 \\w+" }, { "expect": "220" }, { "send": "abc" }, { "expect": "cba" },
         { "send_hex": "0001ff" }, { "expect_hex": "ff0100" }, { "expect_regex": "(?-u)^\\xff" }
     ]);
-    let seen = check_plain(&server, steps(dialogue)).await;
-    ended(&seen, Outcome::Ok, None);
-    assert!(seen.phases.processing.is_some() && seen.phases.transfer.is_some());
-    assert_eq!((seen.body_bytes, seen.sample.len()), (16, 0));
+    let observation = check_plain(&server, with_steps(script)).await;
+    assert_outcome(&observation, Outcome::Ok, None);
+    assert!(observation.phases.processing.is_some() && observation.phases.transfer.is_some());
+    assert_eq!((observation.body_bytes, observation.sample.len()), (16, 0));
 
     // Data received before the last `send` step isn't matched again.
-    let dialogue = json!([{ "expect": "220" }, { "send": "abc" }, { "expect": "220" }]);
-    let seen = check_plain(&server, steps(dialogue)).await;
-    assert_eq!(seen.sample, b"cba");
+    let script = json!([{ "expect": "220" }, { "send": "abc" }, { "expect": "220" }]);
+    let observation = check_plain(&server, with_steps(script)).await;
+    assert_eq!(observation.sample, b"cba");
 }
 
 #[tokio::test]
-async fn each_way_to_go_wrong_has_its_own_reason() {
-    let expecting = || steps(json!([{ "expect": "secret-word" }]));
-    let asking =
-        || steps(json!([{ "expect": "220" }, { "send": "x" }, { "expect": "secret-word" }]));
-    let ways = [
-        (hanging(b"").await, expecting(), Reason::TimeoutProcessing, &b""[..]),
-        (hanging(b"22").await, expecting(), Reason::TimeoutTransfer, b"22"),
-        (hanging(b"554 no\r\n").await, expecting(), Reason::Response, b"554 no\r\n"),
-        (closing(b"").await, expecting(), Reason::ResetProcessing, b""),
-        (closing(b"554 no\r\n").await, expecting(), Reason::Response, b"554 no\r\n"),
-        (resetting(b"220 hi\r\n").await, asking(), Reason::ResetTransfer, b""),
-        (closing(b"220 hi\r\n").await, asking(), Reason::ResetTransfer, b""),
-        (hanging(b"220 hi\r\n").await, asking(), Reason::TimeoutTransfer, b""),
+async fn step_failures_report_specific_reasons() {
+    let expect_only = || with_steps(json!([{ "expect": "secret-word" }]));
+    let send_and_expect =
+        || with_steps(json!([{ "expect": "220" }, { "send": "x" }, { "expect": "secret-word" }]));
+    let cases = [
+        (send_then_hang(b"").await, expect_only(), Reason::TimeoutProcessing, &b""[..]),
+        (send_then_hang(b"22").await, expect_only(), Reason::TimeoutTransfer, b"22"),
+        (send_then_hang(b"554 no\r\n").await, expect_only(), Reason::Response, b"554 no\r\n"),
+        (send_then_close(b"").await, expect_only(), Reason::ResetProcessing, b""),
+        (send_then_close(b"554 no\r\n").await, expect_only(), Reason::Response, b"554 no\r\n"),
+        (send_then_reset(b"220 hi\r\n").await, send_and_expect(), Reason::ResetTransfer, b""),
+        (send_then_close(b"220 hi\r\n").await, send_and_expect(), Reason::ResetTransfer, b""),
+        (send_then_hang(b"220 hi\r\n").await, send_and_expect(), Reason::TimeoutTransfer, b""),
     ];
 
     // Run the cases concurrently, because some wait for the full timeout.
-    join_all(ways.into_iter().map(|(server, spec, reason, sample)| async move {
-        let seen = check_plain(&server, spec).await;
-        failed(&seen, reason);
-        assert_eq!(seen.sample, sample, "{seen:?}");
-        assert!(!seen.message.contains("secret-word"), "{seen:?}");
+    join_all(cases.into_iter().map(|(server, spec, reason, sample)| async move {
+        let observation = check_plain(&server, spec).await;
+        assert_failed(&observation, reason);
+        assert_eq!(observation.sample, sample, "{observation:?}");
+        assert!(!observation.message.contains("secret-word"), "{observation:?}");
     }))
     .await;
 
-    let hex = steps(json!([{ "expect_hex": "0a0b0c" }]));
-    failed(&check_plain(&hanging(b"abc").await, hex.clone()).await, Reason::Response);
-    failed(&check_plain(&hanging(b"ab").await, hex).await, Reason::TimeoutTransfer);
+    let hex = with_steps(json!([{ "expect_hex": "0a0b0c" }]));
+    assert_failed(&check_plain(&send_then_hang(b"abc").await, hex.clone()).await, Reason::Response);
+    assert_failed(&check_plain(&send_then_hang(b"ab").await, hex).await, Reason::TimeoutTransfer);
 
-    let gone = ReservedPort::reserve().expect("a free port");
-    let target = monitor(&gone.address(), with(json!({}), "tcp"));
-    failed(&probe::run(&context(), &target, &check_id()).await, Reason::ConnectRefused);
+    let unused_port = ReservedPort::reserve().expect("a free port");
+    let target = monitor(&unused_port.address(), with_kind(json!({}), "tcp"));
+    assert_failed(&probe::run(&test_context(), &target, &check_id()).await, Reason::ConnectRefused);
 }
 
 #[tokio::test]
-async fn who_never_stops_talking_is_cut_off() {
+async fn endless_response_stops_at_size_limit() {
     let server =
-        Server::raw(
+        Server::spawn(
             |mut stream| async move { while stream.write_all(&[b'x'; 4096]).await.is_ok() {} },
         )
         .await;
-    let seen = check_plain(&server, steps(json!([{ "expect_regex": "(?s)y.{100}z" }]))).await;
-    failed(&seen, Reason::Response);
-    assert_eq!((seen.body_bytes, seen.sample.len()), (65_536, 1_024));
+    let observation = check_plain(&server, with_steps(json!([{ "expect_regex": "(?s)y.{100}z" }]))).await;
+    assert_failed(&observation, Reason::Response);
+    assert_eq!((observation.body_bytes, observation.sample.len()), (65_536, 1_024));
 }
 
 #[tokio::test]
-async fn latency_and_certificates_are_judged() {
-    let authority = Authority::new();
-    let acceptor = authority.acceptor(&["good.test"]);
-    let server = Server::raw(move |stream| {
+async fn tcp_check_over_tls_reports_certificate_details() {
+    let ca = TestCa::new();
+    let acceptor = ca.acceptor(&["good.test"]);
+    let server = Server::spawn(move |stream| {
         let acceptor = acceptor.clone();
         async move {
-            let mut stream = serve_tls(&acceptor, stream).await;
+            let mut stream = accept_tls(&acceptor, stream).await;
             drop(stream.write_all(b"hello\n").await);
-            let mut rest = [0; 64];
-            while stream.read(&mut rest).await.is_ok_and(|n| n > 0) {}
+            let mut buffer = [0; 64];
+            while stream.read(&mut buffer).await.is_ok_and(|n| n > 0) {}
         }
     })
     .await;
 
-    let context = trusting(&authority);
+    let context = context_with_ca(&ca);
     let spec = json!({ "tcp": { "tls": true, "steps": [{ "expect": "hello" }] } });
-    let seen = check(&context, "tcp", &server, spec.clone()).await;
-    ended(&seen, Outcome::Ok, None);
-    let facts = seen.details.expect("details").tls.expect("facts");
+    let observation = check(&context, "tcp", &server, spec.clone()).await;
+    assert_outcome(&observation, Outcome::Ok, None);
+    let facts = observation.details.expect("details").tls.expect("facts");
     assert_eq!((facts.version.as_str(), facts.subject.as_str()), ("1.3", "Test Leaf"));
-    assert!(seen.phases.tls.is_some() && seen.phases.processing.is_some());
+    assert!(observation.phases.tls.is_some() && observation.phases.processing.is_some());
 
-    let mut soon = spec;
-    soon["expect"] = json!({ "chain_days": 3_650 });
-    let seen = check(&context, "tcp", &server, soon).await;
-    ended(&seen, Outcome::Ok, None);
+    let mut with_expiry_check = spec;
+    with_expiry_check["expect"] = json!({ "chain_days": 3_650 });
+    let observation = check(&context, "tcp", &server, with_expiry_check).await;
+    assert_outcome(&observation, Outcome::Ok, None);
 }
 
 #[tokio::test]
-async fn a_step_begins_tls_in_the_middle() {
-    let authority = Authority::new();
-    let acceptor = Arc::new(authority.acceptor(&["good.test"]));
-    let server = Server::raw(move |mut stream| {
+async fn starttls_step_upgrades_connection() {
+    let ca = TestCa::new();
+    let acceptor = Arc::new(ca.acceptor(&["good.test"]));
+    let server = Server::spawn(move |mut stream| {
         let acceptor = Arc::clone(&acceptor);
         async move {
             drop(stream.write_all(b"ready\n").await);
-            let mut said = [0; 64];
-            drop(stream.read(&mut said).await);
+            let mut buffer = [0; 64];
+            drop(stream.read(&mut buffer).await);
             drop(stream.write_all(b"go\n").await);
-            let mut stream = serve_tls(&acceptor, stream).await;
+            let mut stream = accept_tls(&acceptor, stream).await;
             drop(stream.write_all(b"safe\n").await);
-            while stream.read(&mut said).await.is_ok_and(|n| n > 0) {}
+            while stream.read(&mut buffer).await.is_ok_and(|n| n > 0) {}
         }
     })
     .await;
 
-    let dialogue = json!([{ "expect": "ready" }, { "send": "TLS\n" }, { "expect": "go" }, "starttls",
+    let script = json!([{ "expect": "ready" }, { "send": "TLS\n" }, { "expect": "go" }, "starttls",
                { "expect": "safe" }]);
-    let seen = check(&trusting(&authority), "tcp", &server, steps(dialogue)).await;
-    ended(&seen, Outcome::Ok, None);
-    assert!(seen.details.is_some_and(|details| details.tls.is_some()));
+    let observation = check(&context_with_ca(&ca), "tcp", &server, with_steps(script)).await;
+    assert_outcome(&observation, Outcome::Ok, None);
+    assert!(observation.details.is_some_and(|details| details.tls.is_some()));
 }
 
 #[tokio::test]
-async fn an_answer_in_very_many_pieces_is_searched_to_its_end() {
+async fn fragmented_response_is_searched_completely() {
     // Send one byte at a time, and use a pattern that is expensive to match at every position.
-    let dribbling = |text: Vec<u8>| {
-        Server::raw(move |mut stream| {
+    let byte_by_byte_server = |text: Vec<u8>| {
+        Server::spawn(move |mut stream| {
             let text = text.clone();
             async move {
                 stream.set_nodelay(true).expect("a socket option");
@@ -259,20 +259,20 @@ async fn an_answer_in_very_many_pieces_is_searched_to_its_end() {
                     tokio::task::yield_now().await;
                 }
                 drop(stream.shutdown().await);
-                until_gone(&mut stream).await;
+                wait_for_close(&mut stream).await;
             }
         })
     };
-    let costly = || {
-        let mut spec = steps(json!([{ "expect_regex": "(?-u)(?:x.{1,200}){1,5}y" }]));
+    let expensive_monitor = || {
+        let mut spec = with_steps(json!([{ "expect_regex": "(?-u)(?:x.{1,200}){1,5}y" }]));
         spec["timeout"] = json!("50s");
         spec
     };
 
     let mut text = b"x ".repeat(2_500);
-    let seen = check_plain(&dribbling(text.clone()).await, costly()).await;
-    failed(&seen, Reason::Response);
-    assert_eq!(seen.body_bytes, 5_000);
+    let observation = check_plain(&byte_by_byte_server(text.clone()).await, expensive_monitor()).await;
+    assert_failed(&observation, Reason::Response);
+    assert_eq!(observation.body_bytes, 5_000);
     text.push(b'y');
-    ended(&check_plain(&dribbling(text).await, costly()).await, Outcome::Ok, None);
+    assert_outcome(&check_plain(&byte_by_byte_server(text).await, expensive_monitor()).await, Outcome::Ok, None);
 }

@@ -1,9 +1,9 @@
 //! Tests that each measured phase reflects the delay injected by the server.
 
-use crate::probe::tls::serve_tls;
-use crate::support::certificates::Authority;
+use crate::probe::tls::accept_tls;
+use crate::support::certificates::TestCa;
 use crate::support::serving::{
-    Names, Server, check_id, context_with, ended, loopback, monitor, ok, read_request, trusted,
+    FakeResolver, Server, check_id, context_with, assert_outcome, loopback_settings, monitor, ok_response, read_request, roots_with_pem,
 };
 use futures_util::future::BoxFuture;
 use hyperverge_agent::clock::monotonic;
@@ -21,125 +21,125 @@ use tokio::time::sleep;
 
 /// Allowed excess over the injected delay. It must absorb a busy machine while still catching time
 /// counted in the wrong phase.
-const SLACK: Duration = Duration::from_secs(3);
-const RESOLVE: Duration = Duration::from_millis(40);
-const TLS: Duration = Duration::from_millis(60);
-const PROCESSING: Duration = Duration::from_millis(90);
-const TRANSFER: Duration = Duration::from_millis(140);
+const TOLERANCE: Duration = Duration::from_secs(3);
+const RESOLVE_DELAY: Duration = Duration::from_millis(40);
+const TLS_DELAY: Duration = Duration::from_millis(60);
+const PROCESSING_DELAY: Duration = Duration::from_millis(90);
+const TRANSFER_DELAY: Duration = Duration::from_millis(140);
 
 #[derive(Debug)]
-struct Slow(Arc<Names>);
+struct SlowResolver(Arc<FakeResolver>);
 
-impl Resolve for Slow {
+impl Resolve for SlowResolver {
     fn resolve<'a>(
         &'a self,
         name: &'a str,
         family: Family,
     ) -> BoxFuture<'a, Result<Vec<IpAddr>, Failure>> {
         Box::pin(async move {
-            sleep(RESOLVE).await;
+            sleep(RESOLVE_DELAY).await;
             self.0.resolve(name, family).await
         })
     }
 }
 
 #[tokio::test]
-async fn every_phase_has_its_own_time() {
-    let authority = Authority::new();
-    let acceptor = authority.acceptor(&["slow.test"]);
-    let server = Server::raw(move |stream| {
+async fn each_phase_is_timed_separately() {
+    let ca = TestCa::new();
+    let acceptor = ca.acceptor(&["slow.test"]);
+    let server = Server::spawn(move |stream| {
         let acceptor = acceptor.clone();
         async move {
-            sleep(TLS).await;
-            let mut stream = serve_tls(&acceptor, stream).await;
+            sleep(TLS_DELAY).await;
+            let mut stream = accept_tls(&acceptor, stream).await;
             let mut request = [0; 1024];
             tokio::io::AsyncReadExt::read(&mut stream, &mut request).await.expect("a request");
-            sleep(PROCESSING).await;
+            sleep(PROCESSING_DELAY).await;
             stream
                 .write_all(b"HTTP/1.1 200 OK\r\nContent-Length: 8\r\n\r\nhalf")
                 .await
                 .expect("sent");
             stream.flush().await.expect("sent");
-            sleep(TRANSFER).await;
+            sleep(TRANSFER_DELAY).await;
             stream.write_all(b"half").await.expect("sent");
             stream.flush().await.expect("sent");
         }
     })
     .await;
 
-    let names = Names::of(&[("slow.test", &[&["127.0.0.1"]])]);
+    let resolver = FakeResolver::from_entries(&[("slow.test", &[&["127.0.0.1"]])]);
     let context = context_with(ProbeSettings {
-        resolver: Some(Arc::new(Slow(names))),
-        roots: trusted(&authority.pem()),
-        ..loopback()
+        resolver: Some(Arc::new(SlowResolver(resolver))),
+        roots: roots_with_pem(&ca.pem()),
+        ..loopback_settings()
     });
     let target = format!("https://slow.test:{}/", server.address.port());
 
-    let began = monotonic();
-    let seen = probe::run(&context, &monitor(&target, json!({})), &check_id()).await;
-    let whole = began.elapsed();
-    ended(&seen, Outcome::Ok, None);
+    let started_at = monotonic();
+    let observation = probe::run(&context, &monitor(&target, json!({})), &check_id()).await;
+    let elapsed = started_at.elapsed();
+    assert_outcome(&observation, Outcome::Ok, None);
 
-    let phases = seen.phases;
+    let phases = observation.phases;
     for (name, measured, delay) in [
-        ("resolve", phases.resolve, RESOLVE),
+        ("resolve", phases.resolve, RESOLVE_DELAY),
         ("connect", phases.connect, Duration::ZERO),
-        ("tls", phases.tls, TLS),
-        ("processing", phases.processing, PROCESSING),
-        ("transfer", phases.transfer, TRANSFER),
+        ("tls", phases.tls, TLS_DELAY),
+        ("processing", phases.processing, PROCESSING_DELAY),
+        ("transfer", phases.transfer, TRANSFER_DELAY),
     ] {
         let measured = measured.expect(name);
         assert!(measured >= delay, "{name} took {measured:?}, made to take {delay:?}");
-        assert!(measured < delay + SLACK, "{name} took {measured:?}, made to take {delay:?}");
+        assert!(measured < delay + TOLERANCE, "{name} took {measured:?}, made to take {delay:?}");
     }
-    let sum = [phases.resolve, phases.connect, phases.tls, phases.processing, phases.transfer];
-    assert!(sum.into_iter().flatten().sum::<Duration>() <= whole, "{phases:?} in {whole:?}");
+    let durations = [phases.resolve, phases.connect, phases.tls, phases.processing, phases.transfer];
+    assert!(durations.into_iter().flatten().sum::<Duration>() <= elapsed, "{phases:?} in {elapsed:?}");
 }
 
 #[tokio::test]
-async fn an_interim_answer_ends_no_phase() {
-    let server = Server::raw(|mut stream| async move {
+async fn interim_response_does_not_end_processing_phase() {
+    let server = Server::spawn(|mut stream| async move {
         read_request(&mut stream).await;
         stream.write_all(b"HTTP/1.1 103 Early Hints\r\n\r\n").await.expect("a client");
-        sleep(PROCESSING).await;
-        stream.write_all(&ok("")).await.expect("a client");
+        sleep(PROCESSING_DELAY).await;
+        stream.write_all(&ok_response("")).await.expect("a client");
     })
     .await;
-    let seen = crate::support::serving::check(&server.url("/"), json!({})).await;
-    ended(&seen, Outcome::Ok, None);
-    assert!(seen.phases.processing.expect("measured") >= PROCESSING, "{seen:?}");
+    let observation = crate::support::serving::check(&server.url("/"), json!({})).await;
+    assert_outcome(&observation, Outcome::Ok, None);
+    assert!(observation.phases.processing.expect("measured") >= PROCESSING_DELAY, "{observation:?}");
 }
 
 #[tokio::test]
-async fn the_phases_of_redirects_add_up() {
-    let server = Server::raw(|mut stream| async move {
+async fn phase_times_accumulate_across_redirects() {
+    let server = Server::spawn(|mut stream| async move {
         let request = read_request(&mut stream).await;
-        sleep(PROCESSING).await;
-        let answer = match request.split(' ').nth(1) {
+        sleep(PROCESSING_DELAY).await;
+        let response = match request.split(' ').nth(1) {
             Some("/") => crate::support::serving::redirect(302, "/next"),
-            _ => ok(""),
+            _ => ok_response(""),
         };
-        stream.write_all(&answer).await.expect("a client");
+        stream.write_all(&response).await.expect("a client");
     })
     .await;
-    let seen = crate::support::serving::check(&server.url("/"), json!({})).await;
-    ended(&seen, Outcome::Ok, None);
-    assert!(seen.phases.processing.expect("measured") >= PROCESSING * 2, "{seen:?}");
+    let observation = crate::support::serving::check(&server.url("/"), json!({})).await;
+    assert_outcome(&observation, Outcome::Ok, None);
+    assert!(observation.phases.processing.expect("measured") >= PROCESSING_DELAY * 2, "{observation:?}");
 }
 
 #[tokio::test]
-async fn a_timeout_says_how_long_each_phase_had_taken() {
-    let server = Server::raw(|mut stream| async move {
+async fn timed_out_check_reports_phase_times() {
+    let server = Server::spawn(|mut stream| async move {
         read_request(&mut stream).await;
         std::future::pending::<()>().await;
     })
     .await;
 
-    let began = monotonic();
-    let seen =
+    let started_at = monotonic();
+    let observation =
         crate::support::serving::check(&server.url("/"), json!({ "timeout": "200ms" })).await;
-    assert_eq!(seen.reason, Some(Reason::TimeoutProcessing));
-    let (processing, whole) = (seen.phases.processing.expect("measured"), began.elapsed());
-    assert!(whole >= Duration::from_millis(200) && whole < SLACK, "{whole:?}");
-    assert!(processing > Duration::from_millis(100) && processing <= whole, "{processing:?}");
+    assert_eq!(observation.reason, Some(Reason::TimeoutProcessing));
+    let (processing, elapsed) = (observation.phases.processing.expect("measured"), started_at.elapsed());
+    assert!(elapsed >= Duration::from_millis(200) && elapsed < TOLERANCE, "{elapsed:?}");
+    assert!(processing > Duration::from_millis(100) && processing <= elapsed, "{processing:?}");
 }

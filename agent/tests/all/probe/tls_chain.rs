@@ -1,8 +1,8 @@
 //! Tests for the expiry of the issuers in a server's certificate chain.
 
-use crate::probe::tls::{check_named, day, https, offset_us};
-use crate::support::certificates::{acceptor, params};
-use crate::support::serving::{Names, Server, context_with, ended, failed, loopback, ok, trusted};
+use crate::probe::tls::{check_https, start_of_year, https_server, clock_offset_for_year};
+use crate::support::certificates::{acceptor, leaf_params};
+use crate::support::serving::{FakeResolver, Server, context_with, assert_outcome, assert_failed, loopback_settings, ok_response, roots_with_pem};
 use hyperverge_agent::probe::{ProbeContext, ProbeSettings};
 use hyperverge_protocol::outcome::{Observation, Outcome, Reason};
 use rcgen::{
@@ -14,117 +14,117 @@ use serde_json::{Value, json};
 
 type Issuer = CertifiedIssuer<'static, KeyPair>;
 
-fn authority(name: &str, until: i32) -> CertificateParams {
+fn ca_params(name: &str, expiry_year: i32) -> CertificateParams {
     let mut params = CertificateParams::new(Vec::new()).expect("parameters");
     params.is_ca = IsCa::Ca(BasicConstraints::Unconstrained);
     params.distinguished_name = DistinguishedName::new();
     params.distinguished_name.push(DnType::CommonName, name);
-    params.not_after = date_time_ymd(until, 1, 1);
+    params.not_after = date_time_ymd(expiry_year, 1, 1);
     params
 }
 
-fn key() -> KeyPair {
+fn generate_key() -> KeyPair {
     KeyPair::generate().expect("a key")
 }
 
-fn root(name: &str, key: &KeyPair, until: i32) -> Issuer {
-    let again = KeyPair::from_pem(&key.serialize_pem()).expect("the same key");
-    Issuer::self_signed(authority(name, until), again).expect("a root")
+fn root_ca(name: &str, key: &KeyPair, expiry_year: i32) -> Issuer {
+    let key_copy = KeyPair::from_pem(&key.serialize_pem()).expect("the same key");
+    Issuer::self_signed(ca_params(name, expiry_year), key_copy).expect("a root")
 }
 
 /// Starts a server that presents a `good.test` certificate, signed by `issuer` and valid until
 /// 2090, followed by `intermediates`.
-async fn serve(issuer: &Issuer, others: &[&CertificateDer<'static>]) -> Server {
-    let mut leaf = params(&["good.test"]);
+async fn serve(issuer: &Issuer, intermediates: &[&CertificateDer<'static>]) -> Server {
+    let mut leaf = leaf_params(&["good.test"]);
     leaf.not_after = date_time_ymd(2090, 1, 1);
-    let key = key();
+    let key = generate_key();
     let leaf = leaf.signed_by(&key, issuer).expect("a certificate");
     let mut chain = vec![leaf.der().clone()];
-    chain.extend(others.iter().map(|other| (*other).clone()));
-    https(acceptor(chain, &key), ok("")).await
+    chain.extend(intermediates.iter().map(|cert| (*cert).clone()));
+    https_server(acceptor(chain, &key), ok_response("")).await
 }
 
-fn trusting(pem: String) -> ProbeContext {
+fn context_with_root(pem: String) -> ProbeContext {
     context_with(ProbeSettings {
-        roots: trusted(pem.as_bytes()),
-        resolver: Some(Names::of(&[("good.test", &[&["127.0.0.1"]])])),
-        ..loopback()
+        roots: roots_with_pem(pem.as_bytes()),
+        resolver: Some(FakeResolver::from_entries(&[("good.test", &[&["127.0.0.1"]])])),
+        ..loopback_settings()
     })
 }
 
-fn days(days: u32, more: Value) -> Value {
-    let mut monitor = more;
+fn with_chain_days(days: u32, overrides: Value) -> Value {
+    let mut monitor = overrides;
     monitor["expect"] = json!({ "chain_days": days });
     monitor
 }
 
-fn chain_expires_s(seen: &Observation) -> i64 {
-    let facts = seen.details.as_ref().and_then(|details| details.tls.as_ref());
+fn chain_expires_s(observation: &Observation) -> i64 {
+    let facts = observation.details.as_ref().and_then(|details| details.tls.as_ref());
     facts.expect("facts").chain_expires_s
 }
 
 #[tokio::test]
-async fn what_was_sent_beyond_a_trusted_authority_does_not_count() {
-    let shared = key();
-    let trusted = root("Root X", &shared, 2095);
-    let stale = root("Root X", &shared, 2020);
-    let old = root("Old Root", &key(), 2095);
-    let crossed = authority("Root X", 2020).signed_by(&shared, &old).expect("a certificate");
-    let context = trusting(trusted.pem());
+async fn certificates_beyond_trust_anchor_are_ignored() {
+    let shared_key = generate_key();
+    let trusted_root = root_ca("Root X", &shared_key, 2095);
+    let expired_root = root_ca("Root X", &shared_key, 2020);
+    let old_root = root_ca("Old Root", &generate_key(), 2095);
+    let cross_signed = ca_params("Root X", 2020).signed_by(&shared_key, &old_root).expect("a certificate");
+    let context = context_with_root(trusted_root.pem());
     let unverified = json!({ "http": { "verify": false } });
 
-    for beyond in [stale.der(), crossed.der()] {
-        let server = serve(&trusted, &[beyond]).await;
-        let seen = check_named(&context, &server, days(7, json!({}))).await;
-        ended(&seen, Outcome::Ok, None);
-        assert_eq!(chain_expires_s(&seen), day(2090));
+    for extra_cert in [expired_root.der(), cross_signed.der()] {
+        let server = serve(&trusted_root, &[extra_cert]).await;
+        let observation = check_https(&context, &server, with_chain_days(7, json!({}))).await;
+        assert_outcome(&observation, Outcome::Ok, None);
+        assert_eq!(chain_expires_s(&observation), start_of_year(2090));
 
         // Without verification there is no trust anchor, so every issuer in the chain counts.
-        let seen = check_named(&context, &server, days(7, unverified.clone())).await;
-        failed(&seen, Reason::ChainDays);
-        assert!(seen.message.contains("depends on that of \"Root X\", which"), "{seen:?}");
-        assert_eq!(chain_expires_s(&seen), day(2020));
+        let observation = check_https(&context, &server, with_chain_days(7, unverified.clone())).await;
+        assert_failed(&observation, Reason::ChainDays);
+        assert!(observation.message.contains("depends on that of \"Root X\", which"), "{observation:?}");
+        assert_eq!(chain_expires_s(&observation), start_of_year(2020));
     }
 }
 
 #[tokio::test]
-async fn the_same_chain_is_as_good_as_what_each_monitor_trusts_in_it() {
-    let shared = key();
-    let trusted = root("Root X", &shared, 2095);
-    let old = root("Old Root", &key(), 2095);
-    let crossed = authority("Root X", 2085).signed_by(&shared, &old).expect("a certificate");
-    let server = serve(&trusted, &[crossed.der()]).await;
-    let context = trusting(old.pem());
+async fn chain_expiry_depends_on_monitor_trust_anchor() {
+    let shared_key = generate_key();
+    let trusted_root = root_ca("Root X", &shared_key, 2095);
+    let old_root = root_ca("Old Root", &generate_key(), 2095);
+    let cross_signed = ca_params("Root X", 2085).signed_by(&shared_key, &old_root).expect("a certificate");
+    let server = serve(&trusted_root, &[cross_signed.der()]).await;
+    let context = context_with_root(old_root.pem());
 
     for _ in 0..2 {
-        for (more, until) in [
-            (json!({ "tls": { "ca": trusted.pem() } }), 2090),
-            (json!({ "tls": { "ca": old.pem() } }), 2085),
+        for (overrides, expiry_year) in [
+            (json!({ "tls": { "ca": trusted_root.pem() } }), 2090),
+            (json!({ "tls": { "ca": old_root.pem() } }), 2085),
             (json!({}), 2085),
             (json!({ "http": { "verify": false } }), 2085),
         ] {
-            let seen = check_named(&context, &server, more).await;
-            ended(&seen, Outcome::Ok, None);
-            assert_eq!(chain_expires_s(&seen), day(until));
+            let observation = check_https(&context, &server, overrides).await;
+            assert_outcome(&observation, Outcome::Ok, None);
+            assert_eq!(chain_expires_s(&observation), start_of_year(expiry_year));
         }
     }
 }
 
 #[tokio::test]
-async fn an_intermediate_that_expires_soon_is_named() {
-    let trusted = root("Root X", &key(), 2095);
-    let between = Issuer::signed_by(authority("Between", 2089), key(), &trusted);
-    let between = between.expect("an intermediate");
-    let stray = root("Stray", &key(), 2020);
-    let server = serve(&between, &[stray.der(), between.der()]).await;
-    let context = trusting(trusted.pem());
+async fn expiring_intermediate_is_identified_in_message() {
+    let trusted_root = root_ca("Root X", &generate_key(), 2095);
+    let intermediate = Issuer::signed_by(ca_params("Between", 2089), generate_key(), &trusted_root);
+    let intermediate = intermediate.expect("an intermediate");
+    let unrelated = root_ca("Stray", &generate_key(), 2020);
+    let server = serve(&intermediate, &[unrelated.der(), intermediate.der()]).await;
+    let context = context_with_root(trusted_root.pem());
 
     // Start an hour after midnight, so that the day count can't change during the test.
-    context.set_time(offset_us(2088) + 3_600_000_000);
-    ended(&check_named(&context, &server, days(365, json!({}))).await, Outcome::Ok, None);
-    let seen = check_named(&context, &server, days(370, json!({}))).await;
-    failed(&seen, Reason::ChainDays);
-    let says = "the certificate depends on that of \"Between\", which is good for 365 more days, \
+    context.set_clock_offset(clock_offset_for_year(2088) + 3_600_000_000);
+    assert_outcome(&check_https(&context, &server, with_chain_days(365, json!({}))).await, Outcome::Ok, None);
+    let observation = check_https(&context, &server, with_chain_days(370, json!({}))).await;
+    assert_failed(&observation, Reason::ChainDays);
+    let expected = "the certificate depends on that of \"Between\", which is good for 365 more days, \
                 expected at least 370";
-    assert!(seen.message.contains(says), "{seen:?}");
+    assert!(observation.message.contains(expected), "{observation:?}");
 }

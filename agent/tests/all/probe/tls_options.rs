@@ -1,9 +1,9 @@
 //! Tests the `tls` options of HTTPS checks: custom CAs, pins, server names and client certificates.
 
-use crate::probe::tls::{check_named, https, trusting};
-use crate::support::certificates::{Authority, params, self_signed};
+use crate::probe::tls::{check_https, https_server, context_with_ca};
+use crate::support::certificates::{TestCa, leaf_params, self_signed_acceptor};
 use crate::support::serving::{
-    Names, Server, check_id, context_with, ended, failed, loopback, monitor, ok, redirect,
+    FakeResolver, Server, check_id, context_with, assert_outcome, assert_failed, loopback_settings, monitor, ok_response, redirect,
 };
 use hyperverge_agent::probe::{self, ProbeContext, ProbeSettings};
 use hyperverge_protocol::outcome::{Observation, Outcome, Reason};
@@ -16,105 +16,105 @@ use std::sync::Arc;
 use tokio_rustls::TlsAcceptor;
 
 /// Returns a context that resolves `good.test` and trusts only the public roots.
-fn trusting_nobody() -> ProbeContext {
+fn public_roots_context() -> ProbeContext {
     context_with(ProbeSettings {
-        resolver: Some(Names::of(&[("good.test", &[&["127.0.0.1"]])])),
-        ..loopback()
+        resolver: Some(FakeResolver::from_entries(&[("good.test", &[&["127.0.0.1"]])])),
+        ..loopback_settings()
     })
 }
 
-fn text(pem: Vec<u8>) -> String {
+fn pem_string(pem: Vec<u8>) -> String {
     String::from_utf8(pem).expect("text")
 }
 
-fn fingerprint(seen: &Observation) -> String {
-    let facts = seen.details.as_ref().and_then(|details| details.tls.as_ref());
+fn fingerprint(observation: &Observation) -> String {
+    let facts = observation.details.as_ref().and_then(|details| details.tls.as_ref());
     facts.expect("facts").fingerprint.clone()
 }
 
 #[tokio::test]
-async fn a_monitors_own_authority_stands_in_place_of_all_others() {
-    let (own, agents) = (Authority::new(), Authority::new());
-    let context = trusting(&agents);
-    let ca = json!({ "tls": { "ca": text(own.pem()) } });
-    let server = https(own.acceptor(&["good.test"]), ok("")).await;
-    ended(&check_named(&context, &server, ca.clone()).await, Outcome::Ok, None);
-    failed(&check_named(&context, &server, json!({})).await, Reason::TlsUnknownIssuer);
+async fn monitor_ca_replaces_default_roots() {
+    let (monitor_ca, agent_ca) = (TestCa::new(), TestCa::new());
+    let context = context_with_ca(&agent_ca);
+    let with_ca = json!({ "tls": { "ca": pem_string(monitor_ca.pem()) } });
+    let server = https_server(monitor_ca.acceptor(&["good.test"]), ok_response("")).await;
+    assert_outcome(&check_https(&context, &server, with_ca.clone()).await, Outcome::Ok, None);
+    assert_failed(&check_https(&context, &server, json!({})).await, Reason::TlsUnknownIssuer);
 
-    let server = https(agents.acceptor(&["good.test"]), ok("")).await;
-    ended(&check_named(&context, &server, json!({})).await, Outcome::Ok, None);
-    failed(&check_named(&context, &server, ca).await, Reason::TlsUnknownIssuer);
+    let server = https_server(agent_ca.acceptor(&["good.test"]), ok_response("")).await;
+    assert_outcome(&check_https(&context, &server, json!({})).await, Outcome::Ok, None);
+    assert_failed(&check_https(&context, &server, with_ca).await, Reason::TlsUnknownIssuer);
 }
 
 #[tokio::test]
-async fn a_self_signed_certificate_is_good_where_the_monitor_names_it() {
-    let context = trusting_nobody();
+async fn self_signed_certificate_is_trusted_when_configured() {
+    let context = public_roots_context();
     for is_ca in [false, true] {
-        let (acceptor, pem) = self_signed(params(&["good.test"]), is_ca);
-        let server = https(acceptor, ok("")).await;
-        let named = json!({ "tls": { "ca": pem } });
-        ended(&check_named(&context, &server, named.clone()).await, Outcome::Ok, None);
-        failed(&check_named(&context, &server, json!({})).await, Reason::TlsSelfSigned);
+        let (acceptor, pem) = self_signed_acceptor(leaf_params(&["good.test"]), is_ca);
+        let server = https_server(acceptor, ok_response("")).await;
+        let with_ca = json!({ "tls": { "ca": pem } });
+        assert_outcome(&check_https(&context, &server, with_ca.clone()).await, Outcome::Ok, None);
+        assert_failed(&check_https(&context, &server, json!({})).await, Reason::TlsSelfSigned);
 
         // The host name and validity period are still verified.
         let target = format!("https://{}/", server.address);
-        let seen = probe::run(&context, &monitor(&target, named), &check_id()).await;
-        failed(&seen, Reason::TlsWrongHost);
-        assert!(seen.message.ends_with("is for another host: good.test"), "{}", seen.message);
+        let observation = probe::run(&context, &monitor(&target, with_ca), &check_id()).await;
+        assert_failed(&observation, Reason::TlsWrongHost);
+        assert!(observation.message.ends_with("is for another host: good.test"), "{}", observation.message);
 
-        let mut expired = params(&["good.test"]);
+        let mut expired = leaf_params(&["good.test"]);
         expired.not_after = rcgen::date_time_ymd(2020, 1, 1);
-        let (acceptor, pem) = self_signed(expired, is_ca);
-        let server = https(acceptor, ok("")).await;
-        let named = json!({ "tls": { "ca": pem } });
-        failed(&check_named(&context, &server, named).await, Reason::TlsExpired);
+        let (acceptor, pem) = self_signed_acceptor(expired, is_ca);
+        let server = https_server(acceptor, ok_response("")).await;
+        let with_ca = json!({ "tls": { "ca": pem } });
+        assert_failed(&check_https(&context, &server, with_ca).await, Reason::TlsExpired);
     }
 }
 
 #[tokio::test]
-async fn a_pin_must_be_met_verified_or_not() {
-    let authority = Authority::new();
-    let server = https(authority.acceptor(&["good.test"]), ok("")).await;
-    let context = trusting(&authority);
-    let shown = fingerprint(&check_named(&context, &server, json!({})).await);
-    let other = "0".repeat(64);
+async fn pins_are_enforced_with_and_without_verification() {
+    let ca = TestCa::new();
+    let server = https_server(ca.acceptor(&["good.test"]), ok_response("")).await;
+    let context = context_with_ca(&ca);
+    let server_pin = fingerprint(&check_https(&context, &server, json!({})).await);
+    let wrong_pin = "0".repeat(64);
 
     for verify in [true, false] {
-        let pinned =
+        let with_pins =
             |pins: &[&str]| json!({ "tls": { "pins": pins }, "http": { "verify": verify } });
-        let good = pinned(&[&other, &shown.to_uppercase()]);
-        ended(&check_named(&context, &server, good).await, Outcome::Ok, None);
-        let seen = check_named(&context, &server, pinned(&[&other])).await;
-        failed(&seen, Reason::TlsPin);
-        assert_eq!(fingerprint(&seen), shown);
+        let matching = with_pins(&[&wrong_pin, &server_pin.to_uppercase()]);
+        assert_outcome(&check_https(&context, &server, matching).await, Outcome::Ok, None);
+        let observation = check_https(&context, &server, with_pins(&[&wrong_pin])).await;
+        assert_failed(&observation, Reason::TlsPin);
+        assert_eq!(fingerprint(&observation), server_pin);
     }
 
     // A verification error takes precedence over a pin mismatch.
-    let pinned = json!({ "tls": { "pins": [other] } });
-    failed(&check_named(&trusting_nobody(), &server, pinned).await, Reason::TlsIncompleteChain);
+    let pinned = json!({ "tls": { "pins": [wrong_pin] } });
+    assert_failed(&check_https(&public_roots_context(), &server, pinned).await, Reason::TlsIncompleteChain);
 }
 
 #[tokio::test]
-async fn another_name_can_be_asked_for() {
-    let authority = Authority::new();
-    let server = https(authority.acceptor(&["other.test"]), ok("")).await;
-    let context = trusting(&authority);
-    failed(&check_named(&context, &server, json!({})).await, Reason::TlsWrongHost);
-    let named = json!({ "tls": { "server_name": "other.test" } });
-    ended(&check_named(&context, &server, named).await, Outcome::Ok, None);
+async fn server_name_overrides_target_host() {
+    let ca = TestCa::new();
+    let server = https_server(ca.acceptor(&["other.test"]), ok_response("")).await;
+    let context = context_with_ca(&ca);
+    assert_failed(&check_https(&context, &server, json!({})).await, Reason::TlsWrongHost);
+    let overrides = json!({ "tls": { "server_name": "other.test" } });
+    assert_outcome(&check_https(&context, &server, overrides).await, Outcome::Ok, None);
 }
 
 /// Returns an acceptor that requires a client certificate issued by `ca`.
-fn picky(authority: &Authority, version: &'static SupportedProtocolVersion) -> TlsAcceptor {
+fn mtls_acceptor(ca: &TestCa, version: &'static SupportedProtocolVersion) -> TlsAcceptor {
     let provider = Arc::new(rustls::crypto::ring::default_provider());
     let mut roots = RootCertStore::empty();
-    roots.add(authority.der()).expect("a root");
+    roots.add(ca.der()).expect("a root");
     let verifier =
         WebPkiClientVerifier::builder_with_provider(Arc::new(roots), Arc::clone(&provider))
             .build()
             .expect("a verifier");
 
-    let (certificate, key) = authority.issue(params(&["good.test"]));
+    let (certificate, key) = ca.issue(leaf_params(&["good.test"]));
     let key = PrivateKeyDer::try_from(key.serialize_der()).expect("a key");
     let config = ServerConfig::builder_with_provider(provider)
         .with_protocol_versions(&[version])
@@ -125,85 +125,85 @@ fn picky(authority: &Authority, version: &'static SupportedProtocolVersion) -> T
     TlsAcceptor::from(Arc::new(config))
 }
 
-async fn as_client(context: &ProbeContext, server: &Server, authority: &Authority) -> Observation {
-    let (certificate, key) = authority.issue(CertificateParams::new([]).expect("parameters"));
+async fn check_with_client_cert(context: &ProbeContext, server: &Server, ca: &TestCa) -> Observation {
+    let (certificate, key) = ca.issue(CertificateParams::new([]).expect("parameters"));
     let tls = json!({ "certificate": certificate.pem(), "key": key.serialize_pem() });
-    check_named(context, server, json!({ "tls": tls })).await
+    check_https(context, server, json!({ "tls": tls })).await
 }
 
 #[tokio::test]
-async fn a_client_certificate_is_shown_and_judged_by_the_server() {
-    let (authority, stranger) = (Authority::new(), Authority::named("Stranger"));
-    let context = trusting(&authority);
+async fn mtls_succeeds_only_with_trusted_client_certificate() {
+    let (ca, other_ca) = (TestCa::new(), TestCa::with_name("Stranger"));
+    let context = context_with_ca(&ca);
     for version in [&rustls::version::TLS12, &rustls::version::TLS13] {
-        let server = https(picky(&authority, version), ok("welcome")).await;
-        ended(&as_client(&context, &server, &authority).await, Outcome::Ok, None);
-        for refused in [
-            as_client(&context, &server, &stranger).await,
-            check_named(&context, &server, json!({})).await,
+        let server = https_server(mtls_acceptor(&ca, version), ok_response("welcome")).await;
+        assert_outcome(&check_with_client_cert(&context, &server, &ca).await, Outcome::Ok, None);
+        for rejected in [
+            check_with_client_cert(&context, &server, &other_ca).await,
+            check_https(&context, &server, json!({})).await,
         ] {
-            failed(&refused, Reason::TlsClientCertificate);
-            assert!(refused.details.is_some_and(|details| details.tls.is_some()));
+            assert_failed(&rejected, Reason::TlsClientCertificate);
+            assert!(rejected.details.is_some_and(|details| details.tls.is_some()));
         }
     }
 }
 
 #[tokio::test]
-async fn a_client_certificate_is_shown_to_no_other_port_of_the_host() {
-    let authority = Authority::new();
-    let context = trusting(&authority);
-    let other = https(picky(&authority, &rustls::version::TLS13), ok("welcome")).await;
-    let there = format!("https://good.test:{}/", other.address.port());
-    let server = https(authority.acceptor(&["good.test"]), redirect(302, &there)).await;
-    let seen = as_client(&context, &server, &authority).await;
-    failed(&seen, Reason::TlsClientCertificate);
-    assert_eq!(seen.redirects, 1);
+async fn client_certificate_is_not_sent_cross_origin() {
+    let ca = TestCa::new();
+    let context = context_with_ca(&ca);
+    let other_server = https_server(mtls_acceptor(&ca, &rustls::version::TLS13), ok_response("welcome")).await;
+    let other_url = format!("https://good.test:{}/", other_server.address.port());
+    let server = https_server(ca.acceptor(&["good.test"]), redirect(302, &other_url)).await;
+    let observation = check_with_client_cert(&context, &server, &ca).await;
+    assert_failed(&observation, Reason::TlsClientCertificate);
+    assert_eq!(observation.redirects, 1);
 }
 
 #[tokio::test]
-async fn older_versions_can_be_refused() {
-    let authority = Authority::new();
-    let context = trusting(&authority);
-    let only_12 = picky(&authority, &rustls::version::TLS12);
-    let server = https(only_12, ok("")).await;
-    let at_least_13 = json!({ "tls": { "min_version": "1.3" } });
-    failed(&check_named(&context, &server, at_least_13).await, Reason::TlsWeak);
+async fn min_version_rejects_older_tls() {
+    let ca = TestCa::new();
+    let context = context_with_ca(&ca);
+    let tls12_acceptor = mtls_acceptor(&ca, &rustls::version::TLS12);
+    let server = https_server(tls12_acceptor, ok_response("")).await;
+    let require_tls13 = json!({ "tls": { "min_version": "1.3" } });
+    assert_failed(&check_https(&context, &server, require_tls13).await, Reason::TlsWeak);
 }
 
 #[tokio::test]
-async fn a_key_of_another_certificate_makes_no_check() {
-    let authority = Authority::new();
-    let server = https(authority.acceptor(&["good.test"]), ok("")).await;
-    let (certificate, _) = authority.issue(CertificateParams::new([]).expect("parameters"));
-    let other: Value = KeyPair::generate().expect("a key").serialize_pem().into();
-    let tls = json!({ "certificate": certificate.pem(), "key": other });
-    let seen = check_named(&trusting(&authority), &server, json!({ "tls": tls })).await;
-    ended(&seen, Outcome::Unsupported, Some(Reason::UnsupportedSpec));
-    assert_eq!(seen.message, "tls.key must be the key of tls.certificate");
+async fn mismatched_client_key_reports_unsupported_spec() {
+    let ca = TestCa::new();
+    let server = https_server(ca.acceptor(&["good.test"]), ok_response("")).await;
+    let (certificate, _) = ca.issue(CertificateParams::new([]).expect("parameters"));
+    let other_key: Value = KeyPair::generate().expect("a key").serialize_pem().into();
+    let tls = json!({ "certificate": certificate.pem(), "key": other_key });
+    let observation = check_https(&context_with_ca(&ca), &server, json!({ "tls": tls })).await;
+    assert_outcome(&observation, Outcome::Unsupported, Some(Reason::UnsupportedSpec));
+    assert_eq!(observation.message, "tls.key must be the key of tls.certificate");
 }
 
 #[tokio::test]
-async fn a_refusal_after_the_handshake_is_waited_for() {
-    let (authority, stranger) = (Authority::new(), Authority::named("Stranger"));
-    let context = trusting(&authority);
+async fn post_handshake_client_certificate_rejection_is_detected() {
+    let (ca, other_ca) = (TestCa::new(), TestCa::with_name("Stranger"));
+    let context = context_with_ca(&ca);
     for version in [&rustls::version::TLS12, &rustls::version::TLS13] {
-        let server = https(picky(&authority, version), ok("")).await;
+        let server = https_server(mtls_acceptor(&ca, version), ok_response("")).await;
         for (kind, tcp) in [("tls", json!({})), ("tcp", json!({ "tls": true }))] {
-            for (client, refused) in
-                [(Some(&authority), false), (Some(&stranger), true), (None, true)]
+            for (client_ca, is_rejected) in
+                [(Some(&ca), false), (Some(&other_ca), true), (None, true)]
             {
-                let mut more = json!({ "tls": {} });
-                if let Some(client) = client {
+                let mut overrides = json!({ "tls": {} });
+                if let Some(client_ca) = client_ca {
                     let params = CertificateParams::new([]).expect("parameters");
-                    let (certificate, key) = client.issue(params);
-                    more["tls"] =
+                    let (certificate, key) = client_ca.issue(params);
+                    overrides["tls"] =
                         json!({ "certificate": certificate.pem(), "key": key.serialize_pem() });
                 }
-                more["tcp"] = tcp.clone();
-                let seen = crate::probe::tcp::check(&context, kind, &server, more).await;
-                match refused {
-                    true => failed(&seen, Reason::TlsClientCertificate),
-                    false => ended(&seen, Outcome::Ok, None),
+                overrides["tcp"] = tcp.clone();
+                let observation = crate::probe::tcp::check(&context, kind, &server, overrides).await;
+                match is_rejected {
+                    true => assert_failed(&observation, Reason::TlsClientCertificate),
+                    false => assert_outcome(&observation, Outcome::Ok, None),
                 }
             }
         }

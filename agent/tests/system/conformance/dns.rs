@@ -1,8 +1,8 @@
 //! Tests the DNS probe against BIND, Unbound, dnsdist and aioquic.
 
 use crate::conformance::servers::{
-    Authority, BIG_TEXTS, BIND_NAME, Bind, DNSDIST_NAME, DOQ_NAME, Dnsdist, Doq, UNBOUND_NAME,
-    Unbound, reserved_port, trusted,
+    TestCa, BIG_TXT_RECORD_COUNT, BIND_NAME, Bind, DNSDIST_NAME, DOQ_NAME, Dnsdist, DoqServer, UNBOUND_NAME,
+    Unbound, reserved_port, roots_with_pem,
 };
 use hyperverge_agent::probe::dns::NameServers;
 use hyperverge_agent::probe::{self, CheckId, ProbeContext, ProbeSettings};
@@ -12,11 +12,11 @@ use hyperverge_protocol::outcome::{DnsFacts, Observation, Outcome, Reason};
 use serde_json::{Value, json};
 use std::net::SocketAddr;
 
-fn context(authority: &Authority, own: Vec<SocketAddr>) -> ProbeContext {
+fn new_context(ca: &TestCa, system_servers: Vec<SocketAddr>) -> ProbeContext {
     let settings = ProbeSettings {
         egress: EgressPolicy { allow: vec!["127.0.0.0/8".parse().expect("a network")] },
-        roots: trusted(authority.pem().as_bytes()),
-        name_servers: Some(NameServers::new(own)),
+        roots: roots_with_pem(ca.pem().as_bytes()),
+        name_servers: Some(NameServers::new(system_servers)),
         ..ProbeSettings::default()
     };
     ProbeContext::new(settings).expect("a context")
@@ -24,25 +24,25 @@ fn context(authority: &Authority, own: Vec<SocketAddr>) -> ProbeContext {
 
 /// Runs DNS checks against one server over one transport.
 #[derive(Clone, Copy)]
-struct Way<'a> {
+struct DnsTester<'a> {
     context: &'a ProbeContext,
     server: SocketAddr,
     transport: &'static str,
     /// The name in the server's certificate.
-    name: &'static str,
+    server_name: &'static str,
 }
 
-impl Way<'_> {
+impl DnsTester<'_> {
     /// Queries `target` for records of type `record`, applying `overrides` to the monitor.
-    async fn ask(&self, target: &str, record: &str, more: Value) -> Observation {
+    async fn query(&self, target: &str, record: &str, overrides: Value) -> Observation {
         let mut spec = json!({
             "name": "a", "kind": "dns", "target": target, "timeout": "10s",
             "dns": { "record": record, "server": self.server.to_string(), "transport": self.transport },
         });
         if !["udp", "tcp"].contains(&self.transport) {
-            spec["tls"] = json!({ "server_name": self.name });
+            spec["tls"] = json!({ "server_name": self.server_name });
         }
-        for (key, value) in more.as_object().expect("an object") {
+        for (key, value) in overrides.as_object().expect("an object") {
             spec[key] = value.clone();
         }
 
@@ -51,52 +51,52 @@ impl Way<'_> {
         probe::run(self.context, &spec, &check).await
     }
 
-    async fn fails(&self, target: &str, more: Value, reason: Reason) {
-        let seen = self.ask(target, "A", more).await;
+    async fn assert_fails(&self, target: &str, overrides: Value, reason: Reason) {
+        let observation = self.query(target, "A", overrides).await;
         let transport = self.transport;
-        assert_eq!(seen.reason, Some(reason), "{target} over {transport}: {seen:?}");
-        assert_eq!(seen.outcome, Outcome::Fail, "{target} over {transport}: {seen:?}");
+        assert_eq!(observation.reason, Some(reason), "{target} over {transport}: {observation:?}");
+        assert_eq!(observation.outcome, Outcome::Fail, "{target} over {transport}: {observation:?}");
     }
 
-    async fn is_ok(&self, target: &str, record: &str, more: Value) -> Observation {
-        let seen = self.ask(target, record, more).await;
+    async fn assert_succeeds(&self, target: &str, record: &str, overrides: Value) -> Observation {
+        let observation = self.query(target, record, overrides).await;
         let transport = self.transport;
-        assert_eq!(seen.outcome, Outcome::Ok, "{target} {record} over {transport}: {seen:?}");
-        assert_eq!(seen.address, Some(self.server));
+        assert_eq!(observation.outcome, Outcome::Ok, "{target} {record} over {transport}: {observation:?}");
+        assert_eq!(observation.address, Some(self.server));
 
-        let phases = seen.phases;
-        assert!(phases.processing.is_some() && phases.resolve.is_none(), "{seen:?}");
+        let phases = observation.phases;
+        assert!(phases.processing.is_some() && phases.resolve.is_none(), "{observation:?}");
         let encrypted = !["udp", "tcp"].contains(&transport);
-        assert_eq!(phases.tls.is_some(), encrypted, "{seen:?}");
-        assert_eq!(seen.certificate_expires_s.is_some(), encrypted, "{seen:?}");
-        seen
+        assert_eq!(phases.tls.is_some(), encrypted, "{observation:?}");
+        assert_eq!(observation.certificate_expires_s.is_some(), encrypted, "{observation:?}");
+        observation
     }
 }
 
-fn facts(seen: &Observation) -> &DnsFacts {
-    seen.details.as_ref().and_then(|details| details.dns.as_ref()).expect("facts")
+fn dns_facts(observation: &Observation) -> &DnsFacts {
+    observation.details.as_ref().and_then(|details| details.dns.as_ref()).expect("facts")
 }
 
-fn expecting(answers: &[&str]) -> Value {
+fn expect_answers(answers: &[&str]) -> Value {
     json!({ "expect": { "answers": answers, "answers_only": true } })
 }
 
 /// Returns testers for one server's UDP, TCP, TLS and HTTPS transports.
-fn ways<'a>(
+fn all_transports<'a>(
     context: &'a ProbeContext,
     (plain, tls, https): (SocketAddr, SocketAddr, SocketAddr),
-    name: &'static str,
-) -> [Way<'a>; 4] {
+    server_name: &'static str,
+) -> [DnsTester<'a>; 4] {
     [("udp", plain), ("tcp", plain), ("tls", tls), ("https", https)]
-        .map(|(transport, server)| Way { context, server, transport, name })
+        .map(|(transport, server)| DnsTester { context, server, transport, server_name })
 }
 
 #[tokio::test]
-async fn an_authority_answers_every_type_by_every_transport() {
-    let authority = Authority::new();
-    let bind = Bind::start(&authority);
-    let context = context(&authority, Vec::new());
-    for way in ways(&context, (bind.plain, bind.tls, bind.https), BIND_NAME) {
+async fn bind_serves_all_record_types_over_all_transports() {
+    let ca = TestCa::new();
+    let bind = Bind::start(&ca);
+    let context = new_context(&ca, Vec::new());
+    for tester in all_transports(&context, (bind.plain, bind.tls, bind.https), BIND_NAME) {
         for (target, record, answers) in [
             ("www.example.test", "A", &["192.0.2.1", "192.0.2.2"][..]),
             ("WWW.Example.Test.", "AAAA", &["2001:DB8:0::1"]),
@@ -119,126 +119,126 @@ async fn an_authority_answers_every_type_by_every_transport() {
             ),
             ("192.0.2.1", "PTR", &["www.example.test"]),
         ] {
-            let seen = way.is_ok(target, record, expecting(answers)).await;
-            let facts = facts(&seen);
-            assert!(facts.authoritative && facts.rcode == "NOERROR", "{seen:?}");
-            assert_eq!(facts.answers.len(), answers.len(), "{seen:?}");
-            assert!(facts.answers.is_sorted(), "{seen:?}");
+            let observation = tester.assert_succeeds(target, record, expect_answers(answers)).await;
+            let facts = dns_facts(&observation);
+            assert!(facts.authoritative && facts.rcode == "NOERROR", "{observation:?}");
+            assert_eq!(facts.answers.len(), answers.len(), "{observation:?}");
+            assert!(facts.answers.is_sorted(), "{observation:?}");
         }
 
-        let seen = way.is_ok("www.example.test", "A", json!({})).await;
-        assert_eq!(facts(&seen).ttl_s, Some(60));
+        let observation = tester.assert_succeeds("www.example.test", "A", json!({})).await;
+        assert_eq!(dns_facts(&observation).ttl_s, Some(60));
         let (soa, ns) = (
             "ns1.example.test host\\.master.example.test 2024010100 7200 900 1209600 60",
             "NS1.child.example.test",
         );
-        let gone = json!({ "expect": { "rcode": ["NXDOMAIN"], "authority": [soa] } });
-        way.is_ok("gone.example.test", "A", gone).await;
-        let none = json!({ "expect": { "answers_only": true, "authority": [soa] } });
-        way.is_ok("www.example.test", "MX", none).await;
+        let expect_nxdomain = json!({ "expect": { "rcode": ["NXDOMAIN"], "authority": [soa] } });
+        tester.assert_succeeds("gone.example.test", "A", expect_nxdomain).await;
+        let expect_no_data = json!({ "expect": { "answers_only": true, "authority": [soa] } });
+        tester.assert_succeeds("www.example.test", "MX", expect_no_data).await;
         let referral = json!({ "expect": { "authority": [ns], "authoritative": false } });
-        way.is_ok("a.child.example.test", "A", referral).await;
+        tester.assert_succeeds("a.child.example.test", "A", referral).await;
 
-        let nothing = || json!({});
-        way.fails("gone.example.test", nothing(), Reason::DnsNxdomain).await;
-        way.fails("a.broken.test", nothing(), Reason::DnsServfail).await;
-        way.fails("elsewhere.test", nothing(), Reason::DnsRefused).await;
-        way.fails("example.test", nothing(), Reason::DnsAnswer).await;
-        let wrong = expecting(&["192.0.2.1"]);
-        way.fails("www.example.test", wrong, Reason::DnsAnswer).await;
-        let wrong = json!({ "expect": { "answers": ["192.0.2.9"] } });
-        way.fails("www.example.test", wrong, Reason::DnsAnswer).await;
-        let longer = json!({ "expect": { "ttl": "61s" } });
-        way.fails("www.example.test", longer, Reason::DnsTtl).await;
-        let other = json!({ "expect": { "authority": ["ns9.example.test"] } });
-        way.fails("a.child.example.test", other, Reason::DnsAuthority).await;
+        let defaults = || json!({});
+        tester.assert_fails("gone.example.test", defaults(), Reason::DnsNxdomain).await;
+        tester.assert_fails("a.broken.test", defaults(), Reason::DnsServfail).await;
+        tester.assert_fails("elsewhere.test", defaults(), Reason::DnsRefused).await;
+        tester.assert_fails("example.test", defaults(), Reason::DnsAnswer).await;
+        let partial_answers = expect_answers(&["192.0.2.1"]);
+        tester.assert_fails("www.example.test", partial_answers, Reason::DnsAnswer).await;
+        let wrong_answer = json!({ "expect": { "answers": ["192.0.2.9"] } });
+        tester.assert_fails("www.example.test", wrong_answer, Reason::DnsAnswer).await;
+        let higher_ttl = json!({ "expect": { "ttl": "61s" } });
+        tester.assert_fails("www.example.test", higher_ttl, Reason::DnsTtl).await;
+        let wrong_authority = json!({ "expect": { "authority": ["ns9.example.test"] } });
+        tester.assert_fails("a.child.example.test", wrong_authority, Reason::DnsAuthority).await;
     }
 }
 
 #[tokio::test]
-async fn what_does_not_fit_into_a_datagram_comes_by_tcp() {
-    let authority = Authority::new();
-    let bind = Bind::start(&authority);
-    let context = context(&authority, Vec::new());
-    for way in ways(&context, (bind.plain, bind.tls, bind.https), BIND_NAME) {
-        let seen = way.is_ok("big.example.test", "TXT", json!({})).await;
-        assert_eq!(facts(&seen).answers.len(), BIG_TEXTS);
-        assert_eq!(facts(&seen).truncated, way.transport == "udp", "{seen:?}");
-        assert!(seen.phases.connect.is_some() && seen.phases.transfer.is_some(), "{seen:?}");
+async fn truncated_response_retries_over_tcp() {
+    let ca = TestCa::new();
+    let bind = Bind::start(&ca);
+    let context = new_context(&ca, Vec::new());
+    for tester in all_transports(&context, (bind.plain, bind.tls, bind.https), BIND_NAME) {
+        let observation = tester.assert_succeeds("big.example.test", "TXT", json!({})).await;
+        assert_eq!(dns_facts(&observation).answers.len(), BIG_TXT_RECORD_COUNT);
+        assert_eq!(dns_facts(&observation).truncated, tester.transport == "udp", "{observation:?}");
+        assert!(observation.phases.connect.is_some() && observation.phases.transfer.is_some(), "{observation:?}");
     }
 }
 
 #[tokio::test]
-async fn a_resolver_answers_without_authority() {
-    let authority = Authority::new();
-    let bind = Bind::start(&authority);
-    let unbound = Unbound::start(&authority, bind.plain);
-    let context = context(&authority, vec![unbound.plain]);
-    for way in ways(&context, (unbound.plain, unbound.tls, unbound.https), UNBOUND_NAME) {
-        let more = json!({ "expect": { "answers": ["192.0.2.1"], "authoritative": false } });
-        way.is_ok("alias.example.test", "A", more).await;
-        way.fails("gone.example.test", json!({}), Reason::DnsNxdomain).await;
-        way.fails("a.broken.test", json!({}), Reason::DnsServfail).await;
-        let more = json!({ "expect": { "authoritative": true } });
-        way.fails("www.example.test", more, Reason::DnsAuthority).await;
-        if !["udp", "tcp"].contains(&way.transport) {
-            let other = json!({ "tls": { "server_name": "other.test" } });
-            way.fails("www.example.test", other, Reason::TlsWrongHost).await;
+async fn unbound_returns_non_authoritative_answers() {
+    let ca = TestCa::new();
+    let bind = Bind::start(&ca);
+    let unbound = Unbound::start(&ca, bind.plain);
+    let context = new_context(&ca, vec![unbound.plain]);
+    for tester in all_transports(&context, (unbound.plain, unbound.tls, unbound.https), UNBOUND_NAME) {
+        let overrides = json!({ "expect": { "answers": ["192.0.2.1"], "authoritative": false } });
+        tester.assert_succeeds("alias.example.test", "A", overrides).await;
+        tester.assert_fails("gone.example.test", json!({}), Reason::DnsNxdomain).await;
+        tester.assert_fails("a.broken.test", json!({}), Reason::DnsServfail).await;
+        let overrides = json!({ "expect": { "authoritative": true } });
+        tester.assert_fails("www.example.test", overrides, Reason::DnsAuthority).await;
+        if !["udp", "tcp"].contains(&tester.transport) {
+            let wrong_name = json!({ "tls": { "server_name": "other.test" } });
+            tester.assert_fails("www.example.test", wrong_name, Reason::TlsWrongHost).await;
         }
     }
 
-    let path = format!("https://{}/elsewhere", unbound.https);
-    let way = ways(&context, (unbound.plain, unbound.tls, unbound.https), UNBOUND_NAME)[3];
-    let dns = json!({ "dns": { "server": path, "transport": "https" } });
-    way.fails("www.example.test", dns, Reason::Status).await;
+    let wrong_url = format!("https://{}/elsewhere", unbound.https);
+    let tester = all_transports(&context, (unbound.plain, unbound.tls, unbound.https), UNBOUND_NAME)[3];
+    let dns = json!({ "dns": { "server": wrong_url, "transport": "https" } });
+    tester.assert_fails("www.example.test", dns, Reason::Status).await;
 
     // Query Unbound as the system resolver, which is exempt from the egress policy.
-    let own = json!({ "dns": { "record": "MX" } });
-    let seen = ways(&context, (unbound.plain, unbound.tls, unbound.https), UNBOUND_NAME)[0]
-        .is_ok("example.test", "MX", own)
+    let system_resolver = json!({ "dns": { "record": "MX" } });
+    let observation = all_transports(&context, (unbound.plain, unbound.tls, unbound.https), UNBOUND_NAME)[0]
+        .assert_succeeds("example.test", "MX", system_resolver)
         .await;
-    assert_eq!(facts(&seen).answers, ["10 mail.example.test.", "20 backup.example.test."]);
+    assert_eq!(dns_facts(&observation).answers, ["10 mail.example.test.", "20 backup.example.test."]);
 }
 
 #[tokio::test]
-async fn a_balancer_that_misbehaves() {
-    let authority = Authority::new();
-    let bind = Bind::start(&authority);
-    let dnsdist = Dnsdist::start(&authority, bind.plain);
-    let context = context(&authority, Vec::new());
-    for way in ways(&context, (dnsdist.plain, dnsdist.tls, dnsdist.https), DNSDIST_NAME) {
-        way.is_ok("www.example.test", "A", expecting(&["192.0.2.1", "192.0.2.2"])).await;
+async fn dnsdist_errors_map_to_reasons() {
+    let ca = TestCa::new();
+    let bind = Bind::start(&ca);
+    let dnsdist = Dnsdist::start(&ca, bind.plain);
+    let context = new_context(&ca, Vec::new());
+    for tester in all_transports(&context, (dnsdist.plain, dnsdist.tls, dnsdist.https), DNSDIST_NAME) {
+        tester.assert_succeeds("www.example.test", "A", expect_answers(&["192.0.2.1", "192.0.2.2"])).await;
         for (name, reason) in [
             ("nxdomain.test", Reason::DnsNxdomain),
             ("servfail.test", Reason::DnsServfail),
             ("refused.test", Reason::DnsRefused),
             ("notimp.test", Reason::DnsRcode),
         ] {
-            way.fails(name, json!({}), reason).await;
+            tester.assert_fails(name, json!({}), reason).await;
         }
         let spoofed = json!({ "expect": { "answers": ["192.0.2.1"] } });
-        way.fails("spoof.test", spoofed, Reason::DnsAnswer).await;
-        let seen = way.is_ok("cut.test", "A", expecting(&["192.0.2.77"])).await;
-        assert_eq!(facts(&seen).truncated, way.transport == "udp", "{seen:?}");
+        tester.assert_fails("spoof.test", spoofed, Reason::DnsAnswer).await;
+        let observation = tester.assert_succeeds("cut.test", "A", expect_answers(&["192.0.2.77"])).await;
+        assert_eq!(dns_facts(&observation).truncated, tester.transport == "udp", "{observation:?}");
     }
 
     // On stream transports, dnsdist closes the connection when it drops a query.
     let [udp, tcp, tls, _] =
-        ways(&context, (dnsdist.plain, dnsdist.tls, dnsdist.https), DNSDIST_NAME);
-    udp.fails("drop.test", json!({ "timeout": "500ms" }), Reason::DnsTimeout).await;
-    for way in [tcp, tls] {
-        way.fails("drop.test", json!({}), Reason::ResetProcessing).await;
+        all_transports(&context, (dnsdist.plain, dnsdist.tls, dnsdist.https), DNSDIST_NAME);
+    udp.assert_fails("drop.test", json!({ "timeout": "500ms" }), Reason::DnsTimeout).await;
+    for tester in [tcp, tls] {
+        tester.assert_fails("drop.test", json!({}), Reason::ResetProcessing).await;
     }
 }
 
 #[tokio::test]
-async fn a_server_over_quic() {
-    let authority = Authority::new();
-    let doq = Doq::start(&authority);
-    let context = context(&authority, Vec::new());
-    let way = Way { context: &context, server: doq.address, transport: "quic", name: DOQ_NAME };
-    let seen = way.is_ok("good.example.test", "A", expecting(&["192.0.2.1"])).await;
-    assert!(facts(&seen).authoritative);
+async fn dns_over_quic_interoperates_with_aioquic() {
+    let ca = TestCa::new();
+    let doq = DoqServer::start(&ca);
+    let context = new_context(&ca, Vec::new());
+    let tester = DnsTester { context: &context, server: doq.address, transport: "quic", server_name: DOQ_NAME };
+    let observation = tester.assert_succeeds("good.example.test", "A", expect_answers(&["192.0.2.1"])).await;
+    assert!(dns_facts(&observation).authoritative);
     for (name, timeout, reason) in [
         ("none.example.test", "10s", Reason::DnsNxdomain),
         ("wrong.example.test", "10s", Reason::DnsMalformed),
@@ -248,34 +248,34 @@ async fn a_server_over_quic() {
         ("hang.example.test", "2s", Reason::DnsTimeout),
         ("half.example.test", "2s", Reason::TimeoutTransfer),
     ] {
-        way.fails(name, json!({ "timeout": timeout }), reason).await;
+        tester.assert_fails(name, json!({ "timeout": timeout }), reason).await;
     }
-    let other = json!({ "tls": { "server_name": "other.test" } });
-    way.fails("good.example.test", other, Reason::TlsWrongHost).await;
+    let wrong_name = json!({ "tls": { "server_name": "other.test" } });
+    tester.assert_fails("good.example.test", wrong_name, Reason::TlsWrongHost).await;
 }
 
 #[tokio::test]
-async fn a_server_that_is_gone_or_stopped() {
-    let authority = Authority::new();
-    let bind = Bind::start(&authority);
-    let context = context(&authority, Vec::new());
-    let brief = || json!({ "timeout": "500ms" });
+async fn frozen_server_times_out_and_closed_port_is_refused() {
+    let ca = TestCa::new();
+    let bind = Bind::start(&ca);
+    let context = new_context(&ca, Vec::new());
+    let short_timeout = || json!({ "timeout": "500ms" });
     bind.daemon.freeze();
-    let [udp, tcp, tls, https] = ways(&context, (bind.plain, bind.tls, bind.https), BIND_NAME);
-    for way in [udp, tcp] {
-        way.fails("www.example.test", brief(), Reason::DnsTimeout).await;
+    let [udp, tcp, tls, https] = all_transports(&context, (bind.plain, bind.tls, bind.https), BIND_NAME);
+    for tester in [udp, tcp] {
+        tester.assert_fails("www.example.test", short_timeout(), Reason::DnsTimeout).await;
     }
-    for way in [tls, https] {
-        way.fails("www.example.test", brief(), Reason::TimeoutTls).await;
+    for tester in [tls, https] {
+        tester.assert_fails("www.example.test", short_timeout(), Reason::TimeoutTls).await;
     }
 
-    let gone = SocketAddr::from(([127, 0, 0, 1], reserved_port()));
-    for way in ways(&context, (gone, gone, gone), BIND_NAME) {
-        way.fails("www.example.test", json!({}), Reason::ConnectRefused).await;
+    let closed = SocketAddr::from(([127, 0, 0, 1], reserved_port()));
+    for tester in all_transports(&context, (closed, closed, closed), BIND_NAME) {
+        tester.assert_fails("www.example.test", json!({}), Reason::ConnectRefused).await;
     }
 
     // QUIC times out instead, because the kernel doesn't report a closed port to an unconnected
     // socket.
-    let quic = Way { context: &context, server: gone, transport: "quic", name: DOQ_NAME };
-    quic.fails("www.example.test", brief(), Reason::TimeoutTls).await;
+    let quic = DnsTester { context: &context, server: closed, transport: "quic", server_name: DOQ_NAME };
+    quic.assert_fails("www.example.test", short_timeout(), Reason::TimeoutTls).await;
 }

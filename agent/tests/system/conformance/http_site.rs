@@ -1,7 +1,7 @@
 //! A test site that nginx and Caddy serve identically over all their HTTP versions. It proxies to a
 //! backend whose behaviour depends on the request path.
 
-use crate::conformance::servers::{Authority, Daemon, caddy, nginx, reserved_port, trusted};
+use crate::conformance::servers::{TestCa, Daemon, start_caddy, start_nginx, reserved_port, roots_with_pem};
 use hyperverge_agent::probe::{self, CheckId, ProbeContext, ProbeSettings};
 use hyperverge_protocol::egress::EgressPolicy;
 use hyperverge_protocol::monitor::MonitorSpec;
@@ -12,18 +12,18 @@ use tokio::io::{AsyncReadExt, AsyncWriteExt};
 use tokio::net::{TcpListener, TcpStream};
 use tokio::task::JoinHandle;
 
-pub(crate) const NAME: &str = "web.test";
+pub(crate) const SITE_HOST: &str = "web.test";
 
 /// A running nginx or Caddy server together with its backend.
 pub(crate) struct Site {
-    pub(crate) authority: Authority,
-    pub(crate) plain: SocketAddr,
+    pub(crate) ca: TestCa,
+    pub(crate) http_addr: SocketAddr,
     /// HTTPS listener that supports HTTP/2, and also HTTP/3 with Caddy.
-    pub(crate) secure: SocketAddr,
+    pub(crate) https_addr: SocketAddr,
     /// HTTPS listener without HTTP/2 (nginx only).
-    pub(crate) old: SocketAddr,
+    pub(crate) http1_only_addr: SocketAddr,
     /// HTTPS listener that requires a client certificate (nginx only).
-    pub(crate) members: SocketAddr,
+    pub(crate) mtls_addr: SocketAddr,
     _daemon: Daemon,
     _backend: Backend,
 }
@@ -36,20 +36,20 @@ impl Drop for Backend {
     }
 }
 
-fn address() -> SocketAddr {
+fn reserve_address() -> SocketAddr {
     SocketAddr::from(([127, 0, 0, 1], reserved_port()))
 }
 
 impl Site {
     pub(crate) async fn nginx() -> Self {
-        let (backend, behind) = backend().await;
-        let authority = Authority::new();
+        let (backend, upstream) = start_backend().await;
+        let ca = TestCa::new();
         let dir = tempfile::tempdir().expect("a folder");
-        authority.issue_into(dir.path(), &[NAME, "127.0.0.1"]);
-        std::fs::write(dir.path().join("ca.pem"), authority.pem()).expect("ca.pem");
+        ca.issue_into(dir.path(), &[SITE_HOST, "127.0.0.1"]);
+        std::fs::write(dir.path().join("ca.pem"), ca.pem()).expect("ca.pem");
         std::fs::write(dir.path().join("users"), "mo:{PLAIN}secret\n").expect("users");
 
-        let [plain, secure, old, members] = [address(), address(), address(), address()];
+        let [http_addr, https_addr, http1_only_addr, mtls_addr] = [reserve_address(), reserve_address(), reserve_address(), reserve_address()];
         let locations = format!(
             r#"
             location = / {{ return 200 "all is well\n"; }}
@@ -65,7 +65,7 @@ impl Site {
             }}
             location = /agent {{ return 200 "$http_user_agent|$http_x_hyperverge_check|$host"; }}
             location / {{
-                proxy_pass http://{behind}; proxy_buffering off; proxy_read_timeout 60s;
+                proxy_pass http://{upstream}; proxy_buffering off; proxy_read_timeout 60s;
             }}
             "#
         );
@@ -73,26 +73,26 @@ impl Site {
         std::fs::write(dir.path().join("text"), text).expect("text");
         let tls = "ssl_certificate cert.pem; ssl_certificate_key key.pem;";
         let servers = format!(
-            "server {{ listen {plain}; {locations} }}
-            server {{ listen {secure} ssl http2; {tls} {locations} }}
-            server {{ listen {old} ssl; {tls} {locations} }}
+            "server {{ listen {http_addr}; {locations} }}
+            server {{ listen {https_addr} ssl http2; {tls} {locations} }}
+            server {{ listen {http1_only_addr} ssl; {tls} {locations} }}
             server {{
-                listen {members} ssl http2; {tls}
+                listen {mtls_addr} ssl http2; {tls}
                 ssl_client_certificate ca.pem; ssl_verify_client on; {locations}
             }}"
         );
 
-        let daemon = nginx(dir, &servers, &[plain, secure, old, members]);
-        Self { authority, plain, secure, old, members, _daemon: daemon, _backend: backend }
+        let daemon = start_nginx(dir, &servers, &[http_addr, https_addr, http1_only_addr, mtls_addr]);
+        Self { ca, http_addr, https_addr, http1_only_addr, mtls_addr, _daemon: daemon, _backend: backend }
     }
 
     pub(crate) async fn caddy() -> Self {
-        let (backend, behind) = backend().await;
-        let authority = Authority::new();
+        let (backend, upstream) = start_backend().await;
+        let ca = TestCa::new();
         let dir = tempfile::tempdir().expect("a folder");
-        authority.issue_into(dir.path(), &[NAME, "127.0.0.1"]);
+        ca.issue_into(dir.path(), &[SITE_HOST, "127.0.0.1"]);
 
-        let [plain, secure] = [address(), address()];
+        let [http_addr, https_addr] = [reserve_address(), reserve_address()];
         let routes = format!(
             r#"
             handle / {{
@@ -108,13 +108,13 @@ impl Site {
                 redir * / 302
             }}
             handle {{
-                reverse_proxy {behind} {{
+                reverse_proxy {upstream} {{
                     flush_interval -1
                 }}
             }}
             "#
         );
-        let at = |scheme: &str, address: SocketAddr| format!("{scheme}://:{}", address.port());
+        let site_address = |scheme: &str, address: SocketAddr| format!("{scheme}://:{}", address.port());
         let sites = format!(
             "{} {{
                 bind 127.0.0.1
@@ -125,13 +125,13 @@ impl Site {
                 tls cert.pem key.pem
                 {routes}
             }}",
-            at("http", plain),
-            at("https", secure),
+            site_address("http", http_addr),
+            site_address("https", https_addr),
         );
 
-        let daemon = caddy(dir, &sites, &[plain, secure]);
-        let (old, members) = (secure, secure);
-        Self { authority, plain, secure, old, members, _daemon: daemon, _backend: backend }
+        let daemon = start_caddy(dir, &sites, &[http_addr, https_addr]);
+        let (http1_only_addr, mtls_addr) = (https_addr, https_addr);
+        Self { ca, http_addr, https_addr, http1_only_addr, mtls_addr, _daemon: daemon, _backend: backend }
     }
 
     /// Runs a check of `path` at `address`, applying `overrides` to the monitor.
@@ -140,41 +140,41 @@ impl Site {
         scheme: &str,
         address: SocketAddr,
         path: &str,
-        more: Value,
+        overrides: Value,
     ) -> Observation {
         let mut spec = json!({
             "name": "site",
-            "target": format!("{scheme}://{NAME}:{}{path}", address.port()),
+            "target": format!("{scheme}://{SITE_HOST}:{}{path}", address.port()),
             "timeout": "20s",
             "network": { "addresses": ["127.0.0.1"] },
         });
-        for (key, value) in more.as_object().expect("an object") {
+        for (key, value) in overrides.as_object().expect("an object") {
             spec[key] = value.clone();
         }
         let spec = MonitorSpec::from_json(&serde_json::to_vec(&spec).expect("JSON"));
-        probe::run(&self.context(), &spec.expect("a good monitor"), &id()).await
+        probe::run(&self.context(), &spec.expect("a good monitor"), &check_id()).await
     }
 
     pub(crate) fn context(&self) -> ProbeContext {
         let settings = ProbeSettings {
             egress: EgressPolicy { allow: vec!["127.0.0.0/8".parse().expect("a network")] },
-            roots: trusted(self.authority.pem().as_bytes()),
+            roots: roots_with_pem(self.ca.pem().as_bytes()),
             ..ProbeSettings::default()
         };
         ProbeContext::new(settings).expect("a context")
     }
 }
 
-pub(crate) fn id() -> CheckId<'static> {
+pub(crate) fn check_id() -> CheckId<'static> {
     CheckId { monitor_name: "site", region: "here", slot: 7, trace: None }
 }
 
-async fn backend() -> (Backend, SocketAddr) {
+async fn start_backend() -> (Backend, SocketAddr) {
     let listener = TcpListener::bind("127.0.0.1:0").await.expect("a free port");
     let address = listener.local_addr().expect("its address");
     let task = tokio::spawn(async move {
         while let Ok((stream, _)) = listener.accept().await {
-            tokio::spawn(behave(stream));
+            tokio::spawn(handle_request(stream));
         }
     });
     (Backend(task), address)
@@ -186,16 +186,16 @@ async fn backend() -> (Backend, SocketAddr) {
 /// - `/half` sends part of a response and hangs.
 /// - `/broken` sends part of a response and disconnects.
 /// - `/endless` sends an infinite body.
-async fn behave(mut stream: TcpStream) {
+async fn handle_request(mut stream: TcpStream) {
     let mut request = vec![0; 8_192];
-    let read = stream.read(&mut request).await.unwrap_or(0);
-    let request = String::from_utf8_lossy(&request[..read]).into_owned();
+    let len = stream.read(&mut request).await.unwrap_or(0);
+    let request = String::from_utf8_lossy(&request[..len]).into_owned();
     let path = request.split(' ').nth(1).unwrap_or_default();
 
-    let half = b"HTTP/1.1 200 OK\r\nContent-Length: 1000\r\n\r\nthe first half";
+    let partial_response = b"HTTP/1.1 200 OK\r\nContent-Length: 1000\r\n\r\nthe first half";
     match path {
-        "/half" => drop(stream.write_all(half).await),
-        "/broken" => return drop(stream.write_all(half).await),
+        "/half" => drop(stream.write_all(partial_response).await),
+        "/broken" => return drop(stream.write_all(partial_response).await),
         "/endless" => {
             let head = b"HTTP/1.1 200 OK\r\nConnection: close\r\n\r\n";
             if stream.write_all(head).await.is_ok() {

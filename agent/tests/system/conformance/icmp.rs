@@ -2,7 +2,7 @@
 //! namespace.
 
 use crate::conformance::network::Network;
-use hyperverge_agent::probe::icmp::{Right, right_to_ping};
+use hyperverge_agent::probe::icmp::{PingPermission, check_ping_permission};
 use hyperverge_agent::probe::{self, CheckId, ProbeContext, ProbeSettings};
 use hyperverge_protocol::egress::EgressPolicy;
 use hyperverge_protocol::monitor::MonitorSpec;
@@ -11,7 +11,7 @@ use serde_json::{Value, json};
 
 /// Creates the topology local host → `router` → `far`. The router has additional routes that are
 /// unreachable, prohibited or blackholed.
-const ROUTED: &str = r#"
+const ROUTED_NETWORK: &str = r#"
     host router; host far
     link near router r0 192.0.2.1/24 192.0.2.2/24 2001:db8:1::1/64 2001:db8:1::2/64
     join router f0 far f1 198.51.100.1/24 198.51.100.2/24 2001:db8:2::1/64 2001:db8:2::2/64
@@ -32,81 +32,81 @@ const PING_SOCKETS: &str = "sysctl -qw 'net.ipv4.ping_group_range=0 0'\n";
 /// Raw sockets need no setup, because a new namespace's `ping_group_range` excludes every group.
 const RAW_SOCKETS: &str = "";
 
-pub(crate) async fn check(target: &str, more: Value) -> Observation {
+pub(crate) async fn check(target: &str, overrides: Value) -> Observation {
     let allow = ["0.0.0.0/0", "::/0"].iter().map(|net| net.parse().expect("a network")).collect();
     let settings = ProbeSettings { egress: EgressPolicy { allow }, ..ProbeSettings::default() };
     let context = ProbeContext::new(settings).expect("a context");
-    probe::run(&context, &monitor(target, more), &id()).await
+    probe::run(&context, &monitor(target, overrides), &check_id()).await
 }
 
-fn monitor(target: &str, more: Value) -> MonitorSpec {
+fn monitor(target: &str, overrides: Value) -> MonitorSpec {
     let mut spec = json!({
         "name": "gate", "kind": "icmp", "target": target, "timeout": "2s",
         "icmp": { "spacing": "10ms" },
     });
-    for (key, value) in more.as_object().expect("an object") {
+    for (key, value) in overrides.as_object().expect("an object") {
         spec[key] = value.clone();
     }
     MonitorSpec::from_json(&serde_json::to_vec(&spec).expect("JSON")).expect("a good monitor")
 }
 
-fn id() -> CheckId<'static> {
+fn check_id() -> CheckId<'static> {
     CheckId { monitor_name: "gate", region: "here", slot: 1, trace: None }
 }
 
-pub(crate) fn facts(seen: &Observation) -> &IcmpFacts {
-    seen.details.as_ref().and_then(|details| details.icmp.as_ref()).expect("facts")
+pub(crate) fn icmp_facts(observation: &Observation) -> &IcmpFacts {
+    observation.details.as_ref().and_then(|details| details.icmp.as_ref()).expect("facts")
 }
 
 #[track_caller]
-pub(crate) fn ended(seen: &Observation, outcome: Outcome, reason: Option<Reason>, says: &str) {
-    assert_eq!((seen.outcome, seen.reason), (outcome, reason), "{seen:?}");
-    assert!(seen.message.contains(says), "{seen:?}");
+pub(crate) fn assert_outcome(observation: &Observation, outcome: Outcome, reason: Option<Reason>, expected_message: &str) {
+    assert_eq!((observation.outcome, observation.reason), (outcome, reason), "{observation:?}");
+    assert!(observation.message.contains(expected_message), "{observation:?}");
 }
 
 #[track_caller]
-fn all_answered(seen: &Observation) {
-    ended(seen, Outcome::Ok, None, "");
-    let facts = facts(seen);
-    assert_eq!((facts.sent, facts.received), (3, 3), "{seen:?}");
+fn assert_no_loss(observation: &Observation) {
+    assert_outcome(observation, Outcome::Ok, None, "");
+    let facts = icmp_facts(observation);
+    assert_eq!((facts.sent, facts.received), (3, 3), "{observation:?}");
     let (min, mean, max) = (facts.min_us, facts.mean_us, facts.max_us);
-    assert!(min > Some(0) && min <= mean && mean <= max, "{seen:?}");
-    assert!(max < Some(2_000_000) && facts.jitter_us.is_some(), "{seen:?}");
-    let processing = seen.phases.processing.expect("measured");
+    assert!(min > Some(0) && min <= mean && mean <= max, "{observation:?}");
+    assert!(max < Some(2_000_000) && facts.jitter_us.is_some(), "{observation:?}");
+    let processing = observation.phases.processing.expect("measured");
     assert_eq!(Some(processing.as_micros()), mean.map(u128::from));
 }
 
-async fn answers() {
+async fn assert_hosts_reply() {
     for target in
         ["127.0.0.1", "::1", "192.0.2.2", "2001:db8:1::2", "198.51.100.2", "2001:db8:2::2"]
     {
-        let seen = check(target, json!({})).await;
-        all_answered(&seen);
-        let address = seen.address.expect("an address");
+        let observation = check(target, json!({})).await;
+        assert_no_loss(&observation);
+        let address = observation.address.expect("an address");
         assert_eq!((address.ip().to_string().as_str(), address.port()), (target, 0));
 
         // For IPv4, exceed the last link's MTU. For IPv6, stay below it, because path MTU discovery
         // always loses the first oversized packet.
         let size = if address.is_ipv4() { 1_472 } else { 1_200 };
         let large = check(target, json!({ "icmp": { "spacing": "10ms", "size": size } })).await;
-        all_answered(&large);
+        assert_no_loss(&large);
     }
 }
 
 #[test]
-fn hosts_answer_through_ping_sockets() {
-    Network::new(&[ROUTED, PING_SOCKETS]).run("icmp::ping_succeeds_with_ping_sockets", answers);
+fn ping_succeeds_with_ping_sockets() {
+    Network::new(&[ROUTED_NETWORK, PING_SOCKETS]).run("icmp::ping_succeeds_with_ping_sockets", assert_hosts_reply);
 }
 
 #[test]
-fn hosts_answer_through_raw_sockets() {
-    Network::new(&[ROUTED, RAW_SOCKETS]).run("icmp::ping_succeeds_with_raw_sockets", answers);
+fn ping_succeeds_with_raw_sockets() {
+    Network::new(&[ROUTED_NETWORK, RAW_SOCKETS]).run("icmp::ping_succeeds_with_raw_sockets", assert_hosts_reply);
 }
 
-async fn errors() {
+async fn assert_errors_reported() {
     // Routers may rate-limit ICMP errors (RFC 1812, section 4.3.2.8), and Linux sends bursts of at
     // most five for these routes. So send three requests, of which only one needs a response.
-    for (target, says) in [
+    for (target, expected) in [
         ("203.0.113.1", "192.0.2.2 says that the host is unreachable (ICMP type 3, code 1)"),
         ("203.0.113.2", "communication is administratively prohibited (ICMP type 3, code 13)"),
         (
@@ -116,131 +116,131 @@ async fn errors() {
         ("2001:db8:3::2", "communication is administratively prohibited (ICMPv6 type 1, code 1)"),
     ] {
         let icmp = json!({ "packets": 3, "spacing": "1s" });
-        let seen = check(target, json!({ "timeout": "10s", "icmp": icmp })).await;
-        ended(&seen, Outcome::Fail, Some(Reason::IcmpUnreachable), says);
-        assert_eq!((facts(&seen).sent, facts(&seen).received), (3, 0), "{seen:?}");
-        assert_eq!(seen.phases.processing, None);
+        let observation = check(target, json!({ "timeout": "10s", "icmp": icmp })).await;
+        assert_outcome(&observation, Outcome::Fail, Some(Reason::IcmpUnreachable), expected);
+        assert_eq!((icmp_facts(&observation).sent, icmp_facts(&observation).received), (3, 0), "{observation:?}");
+        assert_eq!(observation.phases.processing, None);
     }
 
-    for (target, says) in [
+    for (target, expected) in [
         ("198.51.100.2", "the time to live was exceeded on the way (ICMP type 11, code 0)"),
         ("2001:db8:2::2", "the hop limit was exceeded on the way (ICMPv6 type 3, code 0)"),
     ] {
-        let icmp = |ttl| json!({ "timeout": "30s", "icmp": { "spacing": "10ms", "ttl": ttl } });
-        let seen = check(target, icmp(1)).await;
-        ended(&seen, Outcome::Fail, Some(Reason::IcmpUnreachable), says);
-        all_answered(&check(target, icmp(2)).await);
+        let with_ttl = |ttl| json!({ "timeout": "30s", "icmp": { "spacing": "10ms", "ttl": ttl } });
+        let observation = check(target, with_ttl(1)).await;
+        assert_outcome(&observation, Outcome::Fail, Some(Reason::IcmpUnreachable), expected);
+        assert_no_loss(&check(target, with_ttl(2)).await);
     }
 
-    for (target, says) in [
+    for (target, expected) in [
         ("198.51.100.2", "the packet must be fragmented, but may not be (ICMP type 3, code 4)"),
         ("2001:db8:2::2", "the packet is too big for the way (ICMPv6 type 2, code 0)"),
     ] {
-        let icmp = |size| {
+        let with_size = |size| {
             let icmp = json!({ "spacing": "10ms", "size": size, "dont_fragment": true });
             json!({ "timeout": "30s", "icmp": icmp })
         };
-        let seen = check(target, icmp(1_400)).await;
-        ended(&seen, Outcome::Fail, Some(Reason::IcmpUnreachable), says);
-        all_answered(&check(target, icmp(1_200)).await);
+        let observation = check(target, with_size(1_400)).await;
+        assert_outcome(&observation, Outcome::Fail, Some(Reason::IcmpUnreachable), expected);
+        assert_no_loss(&check(target, with_size(1_200)).await);
     }
 }
 
 #[test]
-fn an_error_message_says_who_refused_and_why_through_ping_sockets() {
+fn icmp_errors_are_reported_with_ping_sockets() {
     let test = "icmp::icmp_errors_are_reported_with_ping_sockets";
-    Network::new(&[ROUTED, PING_SOCKETS]).run(test, errors);
+    Network::new(&[ROUTED_NETWORK, PING_SOCKETS]).run(test, assert_errors_reported);
 }
 
 #[test]
-fn an_error_message_says_who_refused_and_why_through_raw_sockets() {
+fn icmp_errors_are_reported_with_raw_sockets() {
     let test = "icmp::icmp_errors_are_reported_with_raw_sockets";
-    Network::new(&[ROUTED, RAW_SOCKETS]).run(test, errors);
+    Network::new(&[ROUTED_NETWORK, RAW_SOCKETS]).run(test, assert_errors_reported);
 }
 
 #[test]
-fn nobody_answers() {
-    Network::new(&[ROUTED, PING_SOCKETS]).run(
+fn blackholed_target_reports_no_reply() {
+    Network::new(&[ROUTED_NETWORK, PING_SOCKETS]).run(
         "icmp::blackholed_target_reports_no_reply",
         || async {
-            let seen = check("203.0.113.3", json!({ "timeout": "300ms" })).await;
-            let says = "203.0.113.3 answered none of 3 echo requests within 300ms";
-            ended(&seen, Outcome::Fail, Some(Reason::IcmpNoReply), says);
-            assert_eq!((facts(&seen).sent, facts(&seen).received), (3, 0));
-            let seen = check("203.0.113.3", json!({ "timeout": "300ms", "invert": true })).await;
-            ended(&seen, Outcome::Ok, None, "");
+            let observation = check("203.0.113.3", json!({ "timeout": "300ms" })).await;
+            let expected = "203.0.113.3 answered none of 3 echo requests within 300ms";
+            assert_outcome(&observation, Outcome::Fail, Some(Reason::IcmpNoReply), expected);
+            assert_eq!((icmp_facts(&observation).sent, icmp_facts(&observation).received), (3, 0));
+            let observation = check("203.0.113.3", json!({ "timeout": "300ms", "invert": true })).await;
+            assert_outcome(&observation, Outcome::Ok, None, "");
         },
     );
 }
 
 #[test]
-fn the_next_address_is_pinged_where_the_first_is_silent() {
+fn silent_address_falls_back_to_next() {
     let test = "icmp::silent_address_falls_back_to_next";
-    Network::new(&[ROUTED, PING_SOCKETS]).run(test, || async {
+    Network::new(&[ROUTED_NETWORK, PING_SOCKETS]).run(test, || async {
         let network = json!({ "addresses": ["203.0.113.3", "198.51.100.2"] });
-        let more = json!({ "network": network, "timeout": "10s", "expect": { "latency": "1s" } });
-        let seen = check("both.example", more).await;
-        all_answered(&seen);
+        let overrides = json!({ "network": network, "timeout": "10s", "expect": { "latency": "1s" } });
+        let observation = check("both.example", overrides).await;
+        assert_no_loss(&observation);
         assert_eq!(
-            seen.address.map(|address| address.ip().to_string()).as_deref(),
+            observation.address.map(|address| address.ip().to_string()).as_deref(),
             Some("198.51.100.2")
         );
     });
 }
 
 #[test]
-fn what_this_host_lacks_is_unsupported() {
+fn missing_route_reports_unsupported() {
     let setup = ["ip link set lo up\n", PING_SOCKETS];
     Network::new(&setup).run("icmp::missing_route_reports_unsupported", || async {
         for target in ["192.0.2.1", "2001:db8::1"] {
-            let seen = check(target, json!({})).await;
+            let observation = check(target, json!({})).await;
             let reason = Some(Reason::UnsupportedFamily);
-            ended(&seen, Outcome::Unsupported, reason, "the agent's host has no route to");
+            assert_outcome(&observation, Outcome::Unsupported, reason, "the agent's host has no route to");
         }
 
         // A dual-stack name succeeds as long as one of its addresses is reachable.
         let network = json!({ "addresses": ["2001:db8::1", "127.0.0.1"] });
-        all_answered(&check("both.example", json!({ "network": network })).await);
+        assert_no_loss(&check("both.example", json!({ "network": network })).await);
         let network = json!({ "addresses": ["2001:db8::1"], "family": "ipv6" });
-        let seen = check("one.example", json!({ "network": network })).await;
-        ended(&seen, Outcome::Unsupported, Some(Reason::UnsupportedFamily), "no route");
+        let observation = check("one.example", json!({ "network": network })).await;
+        assert_outcome(&observation, Outcome::Unsupported, Some(Reason::UnsupportedFamily), "no route");
     });
 }
 
 #[test]
-fn without_permission_a_target_is_not_down() {
+fn missing_permission_reports_unsupported() {
     let setup = ["ip link set lo up\n", RAW_SOCKETS];
     let network = Network::new(&setup).without_capability("net_raw");
     network.run("icmp::missing_permission_reports_unsupported", || async {
-        let seen = check("127.0.0.1", json!({})).await;
+        let observation = check("127.0.0.1", json!({})).await;
         let reason = Some(Reason::UnsupportedPermission);
-        ended(&seen, Outcome::Unsupported, reason, "net.ipv4.ping_group_range");
-        let failure = right_to_ping().expect_err("no right");
-        assert_eq!(failure.message, seen.message);
+        assert_outcome(&observation, Outcome::Unsupported, reason, "net.ipv4.ping_group_range");
+        let failure = check_ping_permission().expect_err("no right");
+        assert_eq!(failure.message, observation.message);
         assert!(!probe::capabilities().contains(&"probe:icmp".to_owned()));
     });
 }
 
 #[test]
-fn the_packaged_setting_lets_an_agent_without_capabilities_ping() {
-    let shipped = include_str!("../../../../packaging/systemd/hyperverge-agent.sysctl");
+fn packaged_sysctl_allows_unprivileged_ping() {
+    let packaged_sysctl = include_str!("../../../../packaging/systemd/hyperverge-agent.sysctl");
     // Only one group is mapped into the namespace, so the test applies a narrower range than the
     // package does.
-    assert!(shipped.contains("\n-net.ipv4.ping_group_range = 0 2147483647\n"), "{shipped}");
+    assert!(packaged_sysctl.contains("\n-net.ipv4.ping_group_range = 0 2147483647\n"), "{packaged_sysctl}");
     let setup = ["ip link set lo up\n", PING_SOCKETS];
     let test = "icmp::packaged_sysctl_allows_unprivileged_ping";
     Network::new(&setup).without_capability("all").run(test, || async {
-        assert_eq!(right_to_ping(), Ok(Right::PingSockets));
+        assert_eq!(check_ping_permission(), Ok(PingPermission::PingSockets));
         assert!(probe::capabilities().contains(&"probe:icmp".to_owned()));
         assert!(probe::capabilities().is_sorted());
-        all_answered(&check("127.0.0.1", json!({})).await);
-        all_answered(&check("::1", json!({})).await);
+        assert_no_loss(&check("127.0.0.1", json!({})).await);
+        assert_no_loss(&check("::1", json!({})).await);
     });
 }
 
 #[test]
-fn many_checks_share_a_socket() {
-    Network::new(&[ROUTED, PING_SOCKETS]).run("icmp::concurrent_checks_share_socket", || async {
+fn concurrent_checks_share_socket() {
+    Network::new(&[ROUTED_NETWORK, PING_SOCKETS]).run("icmp::concurrent_checks_share_socket", || async {
         let allow = vec!["0.0.0.0/0".parse().expect("a network")];
         let settings = ProbeSettings { egress: EgressPolicy { allow }, ..ProbeSettings::default() };
         let context = ProbeContext::new(settings).expect("a context");
@@ -258,15 +258,15 @@ fn many_checks_share_a_socket() {
                 };
                 let icmp = json!({ "packets": packets, "spacing": "10ms" });
                 let spec = monitor(target, json!({ "timeout": "20s", "icmp": icmp }));
-                (target, probe::run(&context, &spec, &id()).await)
+                (target, probe::run(&context, &spec, &check_id()).await)
             })
         });
 
-        for done in futures_util::future::join_all(checks).await {
-            let (target, seen) = done.expect("no panic");
+        for result in futures_util::future::join_all(checks).await {
+            let (target, observation) = result.expect("no panic");
             match target {
-                "203.0.113.1" => ended(&seen, Outcome::Fail, Some(Reason::IcmpUnreachable), ""),
-                _ => all_answered(&seen),
+                "203.0.113.1" => assert_outcome(&observation, Outcome::Fail, Some(Reason::IcmpUnreachable), ""),
+                _ => assert_no_loss(&observation),
             }
         }
 

@@ -14,9 +14,9 @@
 use std::future::Future;
 use std::process::Command;
 
-const INSIDE: &str = "HYPERVERGE_TEST_INSIDE_NETWORK";
+const IN_NAMESPACE_ENV: &str = "HYPERVERGE_TEST_INSIDE_NETWORK";
 
-const WORDS: &str = r#"
+const SHELL_FUNCTIONS: &str = r#"
 host() {
     unshare -n setpriv --pdeathsig KILL sleep infinity &
     eval "pid_$1=$!"
@@ -81,43 +81,43 @@ impl Network {
 
     /// Runs `body` inside the network. `test_name` is the calling test's path relative to
     /// `conformance`.
-    pub(crate) fn run<F: Future<Output = ()>>(self, test: &str, body: impl FnOnce() -> F) {
-        run_in_each([self], test, body);
+    pub(crate) fn run<F: Future<Output = ()>>(self, test_name: &str, body: impl FnOnce() -> F) {
+        run_in_each([self], test_name, body);
     }
 
     /// Re-executes the test inside new namespaces, and asserts that it passes.
-    fn enter(self, test: &str) {
+    fn reexec_in_namespace(self, test_name: &str) {
         let exe = std::env::current_exe().expect("this program");
         let exe = exe.to_str().expect("a path");
         let Self { script, privileges } = self;
-        let again = format!(
-            "{privileges} '{exe}' --exact 'conformance::{test}' --nocapture --test-threads 1"
+        let command = format!(
+            "{privileges} '{exe}' --exact 'conformance::{test_name}' --nocapture --test-threads 1"
         );
 
-        let done = Command::new("unshare")
+        let output = Command::new("unshare")
             .args(["--user", "--map-root-user", "--net", "--mount", "sh", "-euc"])
-            .arg(format!("{WORDS}{script}\n{again}"))
-            .env(INSIDE, "1")
+            .arg(format!("{SHELL_FUNCTIONS}{script}\n{command}"))
+            .env(IN_NAMESPACE_ENV, "1")
             .output()
             .expect("unshare, of util-linux");
 
-        let says = String::from_utf8_lossy(&done.stdout);
-        let complains = String::from_utf8_lossy(&done.stderr);
-        let passed = done.status.success() && says.contains("1 passed");
-        assert!(passed, "inside: {:?}\n{says}\n{complains}", done.status);
+        let stdout = String::from_utf8_lossy(&output.stdout);
+        let stderr = String::from_utf8_lossy(&output.stderr);
+        let passed = output.status.success() && stdout.contains("1 passed");
+        assert!(passed, "inside: {:?}\n{stdout}\n{stderr}", output.status);
     }
 }
 
 /// Runs `body` inside each of the networks, one after another.
 pub(crate) fn run_in_each<F: Future<Output = ()>>(
     networks: impl IntoIterator<Item = Network>,
-    test: &str,
+    test_name: &str,
     body: impl FnOnce() -> F,
 ) {
-    if std::env::var_os(INSIDE).is_some() {
+    if std::env::var_os(IN_NAMESPACE_ENV).is_some() {
         return tokio::runtime::Runtime::new().expect("a runtime").block_on(body());
     }
     for network in networks {
-        network.enter(test);
+        network.reexec_in_namespace(test_name);
     }
 }

@@ -1,8 +1,8 @@
 //! Tests for the non-standard certificates that some private CAs issue: which are accepted for
 //! compatibility with other clients, and how the rest are reported.
 
-use crate::conformance::servers::{openssl, s_server};
-use crate::conformance::zoo::{NAME, address, check, ended, facts, trusting};
+use crate::conformance::servers::{run_openssl, start_openssl_server};
+use crate::conformance::zoo::{SERVER_NAME, reserve_address, check, assert_outcome, tls_facts, context_with_root};
 use hyperverge_agent::probe::ProbeContext;
 use hyperverge_protocol::outcome::{Outcome, Reason};
 use serde_json::json;
@@ -13,163 +13,163 @@ const P256: &str = "-newkey ec -pkeyopt ec_paramgen_curve:P-256";
 const RSA: &str = "-newkey rsa:2048";
 
 /// Creates a CA with OpenSSL, and returns the directory containing `ca.pem` and `ca.key`.
-fn house() -> TempDir {
+fn create_ca() -> TempDir {
     let dir = tempfile::tempdir().expect("a folder");
-    let made = format!("req -x509 {P256} -nodes -subj /CN=House -keyout ca.key -out ca.pem");
-    openssl(dir.path(), &made);
+    let command = format!("req -x509 {P256} -nodes -subj /CN=House -keyout ca.key -out ca.pem");
+    run_openssl(dir.path(), &command);
     dir
 }
 
 /// Creates `key.pem` and `cert.pem`, signed by the CA in `dir`. If `extensions` is empty, the
 /// certificate is X.509 v1.
-fn issue(dir: &Path, key: &str, extensions: &str) {
-    openssl(dir, &format!("req -new {key} -nodes -subj /CN=Beast -keyout key.pem -out request"));
-    let mut sign = "x509 -req -in request -CA ca.pem -CAkey ca.key -set_serial 7 -days 30 \
+fn issue(dir: &Path, key_args: &str, extensions: &str) {
+    run_openssl(dir, &format!("req -new {key_args} -nodes -subj /CN=Beast -keyout key.pem -out request"));
+    let mut sign_command = "x509 -req -in request -CA ca.pem -CAkey ca.key -set_serial 7 -days 30 \
                     -out cert.pem"
         .to_owned();
     if !extensions.is_empty() {
         std::fs::write(dir.join("extensions"), extensions).expect("a file");
-        sign += " -extfile extensions";
+        sign_command += " -extfile extensions";
     }
-    openssl(dir, &sign);
+    run_openssl(dir, &sign_command);
 }
 
-fn read(dir: &TempDir, name: &str) -> String {
+fn read_file(dir: &TempDir, name: &str) -> String {
     std::fs::read_to_string(dir.path().join(name)).expect("a file")
 }
 
-fn names() -> String {
-    format!("subjectAltName=DNS:{NAME}\n")
+fn san_extension() -> String {
+    format!("subjectAltName=DNS:{SERVER_NAME}\n")
 }
 
 /// Returns a context that trusts an unrelated CA.
-fn stranger() -> ProbeContext {
-    trusting(read(&house(), "ca.pem"))
+fn unrelated_ca_context() -> ProbeContext {
+    context_with_root(read_file(&create_ca(), "ca.pem"))
 }
 
 #[tokio::test]
-async fn an_authority_may_sign_with_a_longer_digest_than_its_key_asks_for() {
+async fn ecdsa_sha512_is_accepted_with_any_curve() {
     for curve in ["P-256", "P-384", "P-521"] {
         let dir = tempfile::tempdir().expect("a folder");
         let key = format!("-newkey ec -pkeyopt ec_paramgen_curve:{curve}");
-        let made =
+        let command =
             format!("req -x509 -sha512 {key} -nodes -subj /CN=House -keyout ca.key -out ca.pem");
-        openssl(dir.path(), &made);
-        issue(dir.path(), &key, &names());
-        let sign = "x509 -req -sha512 -in request -CA ca.pem -CAkey ca.key -set_serial 7 -days 30 \
+        run_openssl(dir.path(), &command);
+        issue(dir.path(), &key, &san_extension());
+        let sign_command = "x509 -req -sha512 -in request -CA ca.pem -CAkey ca.key -set_serial 7 -days 30 \
                     -extfile extensions -out cert.pem";
-        openssl(dir.path(), sign);
+        run_openssl(dir.path(), sign_command);
 
-        let (context, at) = (trusting(read(&dir, "ca.pem")), address());
+        let (context, addr) = (context_with_root(read_file(&dir, "ca.pem")), reserve_address());
         // In TLS 1.2, a server may combine its key's curve with any offered digest.
-        let _server = s_server(dir, at, &["-tls1_2", "-sigalgs", "ECDSA+SHA512"]);
-        ended(&check(&context, "tls", at, json!({})).await, Outcome::Ok, None);
+        let _server = start_openssl_server(dir, addr, &["-tls1_2", "-sigalgs", "ECDSA+SHA512"]);
+        assert_outcome(&check(&context, "tls", addr, json!({})).await, Outcome::Ok, None);
     }
 }
 
-const UNKNOWN: &str = "1.2.3.4.5=critical,ASN1:NULL\n";
+const UNKNOWN_CRITICAL_EXTENSION: &str = "1.2.3.4.5=critical,ASN1:NULL\n";
 
 #[tokio::test]
-async fn whoever_does_not_verify_takes_any_certificate_whose_key_signed() {
-    let context = stranger();
-    let unknown = names() + UNKNOWN;
-    for (key, extensions) in [(P256, ""), (RSA, ""), (P256, unknown.as_str())] {
+async fn unparseable_certificates_are_accepted_without_verification() {
+    let context = unrelated_ca_context();
+    let unknown_extension = san_extension() + UNKNOWN_CRITICAL_EXTENSION;
+    for (key, extensions) in [(P256, ""), (RSA, ""), (P256, unknown_extension.as_str())] {
         for version in ["-tls1_2", "-tls1_3"] {
-            let (dir, at) = (house(), address());
+            let (dir, addr) = (create_ca(), reserve_address());
             issue(dir.path(), key, extensions);
-            let _server = s_server(dir, at, &[version]);
+            let _server = start_openssl_server(dir, addr, &[version]);
             for kind in ["tls", "http"] {
-                let seen = check(&context, kind, at, json!({ kind: { "verify": false } })).await;
-                ended(&seen, Outcome::Ok, None);
-                assert_eq!(facts(&seen).subject, "Beast");
+                let observation = check(&context, kind, addr, json!({ kind: { "verify": false } })).await;
+                assert_outcome(&observation, Outcome::Ok, None);
+                assert_eq!(tls_facts(&observation).subject, "Beast");
             }
         }
     }
 }
 
 #[tokio::test]
-async fn a_certificate_of_version_1_that_the_monitor_names_can_name_no_host() {
-    let (dir, at) = (house(), address());
-    let made = format!("req -new {P256} -nodes -subj /CN={NAME} -keyout key.pem -out request");
-    openssl(dir.path(), &made);
-    openssl(dir.path(), "x509 -req -in request -signkey key.pem -days 30 -out cert.pem");
-    let named = json!({ "tls": { "ca": read(&dir, "cert.pem") } });
-    let _server = s_server(dir, at, &[]);
+async fn trusted_v1_certificate_fails_hostname_verification() {
+    let (dir, addr) = (create_ca(), reserve_address());
+    let command = format!("req -new {P256} -nodes -subj /CN={SERVER_NAME} -keyout key.pem -out request");
+    run_openssl(dir.path(), &command);
+    run_openssl(dir.path(), "x509 -req -in request -signkey key.pem -days 30 -out cert.pem");
+    let with_ca = json!({ "tls": { "ca": read_file(&dir, "cert.pem") } });
+    let _server = start_openssl_server(dir, addr, &[]);
 
     for kind in ["tls", "http"] {
-        let seen = check(&stranger(), kind, at, named.clone()).await;
-        ended(&seen, Outcome::Fail, Some(Reason::TlsWrongHost));
-        assert!(seen.message.ends_with("names no host"), "{seen:?}");
+        let observation = check(&unrelated_ca_context(), kind, addr, with_ca.clone()).await;
+        assert_outcome(&observation, Outcome::Fail, Some(Reason::TlsWrongHost));
+        assert!(observation.message.ends_with("names no host"), "{observation:?}");
         // Unless the monitor trusts it, the certificate is rejected as self-signed.
-        let seen = check(&stranger(), kind, at, json!({})).await;
-        ended(&seen, Outcome::Fail, Some(Reason::TlsSelfSigned));
+        let observation = check(&unrelated_ca_context(), kind, addr, json!({})).await;
+        assert_outcome(&observation, Outcome::Fail, Some(Reason::TlsSelfSigned));
     }
 }
 
 #[tokio::test]
-async fn what_no_client_takes_is_said_in_plain_words() {
-    let purpose = |purpose: &str| names() + &format!("extendedKeyUsage={purpose}\n");
-    let is_for_no_server = "is not for servers, by its own extended key usage";
-    for (extensions, reason, says) in [
+async fn invalid_certificates_have_descriptive_messages() {
+    let key_usage = |key_usage: &str| san_extension() + &format!("extendedKeyUsage={key_usage}\n");
+    let wrong_usage_message = "is not for servers, by its own extended key usage";
+    for (extensions, reason, expected) in [
         (
-            names() + UNKNOWN,
+            san_extension() + UNKNOWN_CRITICAL_EXTENSION,
             Reason::TlsHandshake,
             "has a critical extension that this agent does not know",
         ),
         (String::new(), Reason::TlsWrongHost, "is of X.509 version 1 or 2, which can name no host"),
-        (purpose("clientAuth"), Reason::TlsHandshake, is_for_no_server),
-        (purpose("anyExtendedKeyUsage"), Reason::TlsHandshake, is_for_no_server),
+        (key_usage("clientAuth"), Reason::TlsHandshake, wrong_usage_message),
+        (key_usage("anyExtendedKeyUsage"), Reason::TlsHandshake, wrong_usage_message),
     ] {
-        let (dir, at) = (house(), address());
+        let (dir, addr) = (create_ca(), reserve_address());
         issue(dir.path(), P256, &extensions);
-        let (authority, leaf) = (read(&dir, "ca.pem"), read(&dir, "cert.pem"));
-        let _server = s_server(dir, at, &[]);
+        let (ca, leaf) = (read_file(&dir, "ca.pem"), read_file(&dir, "cert.pem"));
+        let _server = start_openssl_server(dir, addr, &[]);
 
         for kind in ["tls", "http"] {
-            let seen = check(&trusting(authority.clone()), kind, at, json!({})).await;
-            ended(&seen, Outcome::Fail, Some(reason));
-            assert_eq!(seen.message, format!("the certificate of {NAME}:{} {says}", at.port()));
+            let observation = check(&context_with_root(ca.clone()), kind, addr, json!({})).await;
+            assert_outcome(&observation, Outcome::Fail, Some(reason));
+            assert_eq!(observation.message, format!("the certificate of {SERVER_NAME}:{} {expected}", addr.port()));
         }
         if extensions.contains("critical") {
             // An unknown critical extension is rejected even if the monitor explicitly trusts the
             // certificate.
-            let named = json!({ "tls": { "ca": leaf } });
-            let seen = check(&stranger(), "tls", at, named).await;
-            ended(&seen, Outcome::Fail, Some(reason));
-            assert!(seen.message.ends_with(says), "{seen:?}");
+            let with_ca = json!({ "tls": { "ca": leaf } });
+            let observation = check(&unrelated_ca_context(), "tls", addr, with_ca).await;
+            assert_outcome(&observation, Outcome::Fail, Some(reason));
+            assert!(observation.message.ends_with(expected), "{observation:?}");
         }
     }
 }
 
 #[tokio::test]
-async fn a_server_may_show_what_could_be_an_authority() {
-    let authority = |more: &str| names() + "basicConstraints=critical,CA:TRUE\n" + more;
-    for (key, extensions, wrong) in [
-        (P256, authority(""), None),
-        (RSA, names() + "basicConstraints=CA:TRUE,pathlen:0\n", None),
+async fn leaf_with_ca_flag_is_accepted() {
+    let ca_extensions = |extra: &str| san_extension() + "basicConstraints=critical,CA:TRUE\n" + extra;
+    for (key, extensions, reason) in [
+        (P256, ca_extensions(""), None),
+        (RSA, san_extension() + "basicConstraints=CA:TRUE,pathlen:0\n", None),
         // All other verification rules still apply.
-        (P256, authority("extendedKeyUsage=clientAuth\n"), Some(Reason::TlsHandshake)),
+        (P256, ca_extensions("extendedKeyUsage=clientAuth\n"), Some(Reason::TlsHandshake)),
         (
             P256,
             "subjectAltName=DNS:other.test\nbasicConstraints=CA:TRUE\n".to_owned(),
             Some(Reason::TlsWrongHost),
         ),
     ] {
-        let (dir, at) = (house(), address());
+        let (dir, addr) = (create_ca(), reserve_address());
         issue(dir.path(), key, &extensions);
-        let house_pem = read(&dir, "ca.pem");
-        let _server = s_server(dir, at, &[]);
+        let ca_pem = read_file(&dir, "ca.pem");
+        let _server = start_openssl_server(dir, addr, &[]);
 
         for kind in ["tls", "http"] {
-            let outcome = if wrong.is_some() { Outcome::Fail } else { Outcome::Ok };
-            let seen = check(&trusting(house_pem.clone()), kind, at, json!({})).await;
-            ended(&seen, outcome, wrong);
-            let own = json!({ "tls": { "ca": house_pem } });
-            ended(&check(&stranger(), kind, at, own).await, outcome, wrong);
+            let outcome = if reason.is_some() { Outcome::Fail } else { Outcome::Ok };
+            let observation = check(&context_with_root(ca_pem.clone()), kind, addr, json!({})).await;
+            assert_outcome(&observation, outcome, reason);
+            let with_ca = json!({ "tls": { "ca": ca_pem } });
+            assert_outcome(&check(&unrelated_ca_context(), kind, addr, with_ca).await, outcome, reason);
             // A different CA with the same name must not validate the certificate.
-            if wrong.is_none() {
-                let seen = check(&stranger(), kind, at, json!({})).await;
-                ended(&seen, Outcome::Fail, Some(Reason::TlsUnknownIssuer));
+            if reason.is_none() {
+                let observation = check(&unrelated_ca_context(), kind, addr, json!({})).await;
+                assert_outcome(&observation, Outcome::Fail, Some(Reason::TlsUnknownIssuer));
             }
         }
     }

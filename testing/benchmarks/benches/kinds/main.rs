@@ -17,7 +17,7 @@ mod tls;
 
 use cpu::{runtime, thread_time};
 use futures_util::future::{BoxFuture, join_all};
-use hyperverge_agent::probe::{CheckId, Prepared, ProbeContext, ProbeSettings};
+use hyperverge_agent::probe::{CheckId, PreparedMonitor, ProbeContext, ProbeSettings};
 use hyperverge_protocol::monitor::MonitorSpec;
 use hyperverge_protocol::outcome::Outcome;
 use serde_json::{Value, json};
@@ -95,8 +95,8 @@ fn measure(case: &Case) -> [Duration; 2] {
     let addresses =
         (1..=case.addresses).map(|last| SocketAddr::from(([127, 0, 0, last], case.port)));
     let addresses: Vec<SocketAddr> = addresses.collect();
-    let prepared = addresses.iter().map(|to| Prepared::new(&context, &case.monitor(*to)));
-    let prepared: Vec<Prepared> = prepared.collect();
+    let prepared = addresses.iter().map(|to| PreparedMonitor::new(&context, &case.monitor(*to)));
+    let prepared: Vec<PreparedMonitor> = prepared.collect();
     let check = CheckId { monitor_name: "bench", region: "here", slot: 1, trace: None };
 
     let lanes = |is_bare: bool| {

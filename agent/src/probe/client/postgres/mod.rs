@@ -6,7 +6,7 @@ mod login;
 mod message;
 mod scram;
 
-use super::{Client, Dialogue, strange};
+use super::{Client, Dialogue, unexpected_response};
 use crate::probe::ProbeContext;
 use crate::probe::conversation::Conversation;
 use crate::probe::deadline::Deadline;
@@ -15,10 +15,10 @@ use hyperverge_protocol::monitor::{LoginOptions, MonitorSpec, StartTls};
 use hyperverge_protocol::outcome::{Observation, Reason};
 use hyperverge_protocol::probes::postgres;
 use login::User;
-use message::{failed, is_pooler_console, message, next};
+use message::{server_error, is_pgbouncer_console, encode_message, read_message};
 
 /// A non-existent user, sent when the monitor has no credentials.
-const NOBODY: &str = "hyperverge-agent";
+const PLACEHOLDER_USER: &str = "hyperverge-agent";
 
 /// A PostgreSQL client, holding the monitor's credentials, if any.
 #[derive(Debug)]
@@ -35,27 +35,27 @@ impl Client for Postgres {
 
 impl Dialogue for Postgres {
     /// The `Terminate` message.
-    const GOODBYE: &[u8] = b"X\0\0\0\x04";
+    const QUIT_COMMAND: &[u8] = b"X\0\0\0\x04";
 
-    fn has_to_leave(&self) -> bool {
+    fn needs_quit(&self) -> bool {
         self.0.is_some()
     }
 
-    async fn converse(
+    async fn exchange(
         &self,
-        talk: &mut Conversation<'_>,
+        conn: &mut Conversation<'_>,
         deadline: &mut Deadline<'_>,
-        seen: &mut Observation,
+        observation: &mut Observation,
     ) -> Result<(), Failure> {
-        let Some(user) = &self.0 else { return greet(talk, deadline).await };
-        talk.say(&user.hello(), deadline).await?;
-        user.log_in(talk, deadline, seen).await?;
-        talk.say(&message(b'Q', b"SELECT 1\0"), deadline).await?;
-        let mut at = 0;
+        let Some(user) = &self.0 else { return check_without_login(conn, deadline).await };
+        conn.send(&user.startup_message(), deadline).await?;
+        user.log_in(conn, deadline, observation).await?;
+        conn.send(&encode_message(b'Q', b"SELECT 1\0"), deadline).await?;
+        let mut offset = 0;
         loop {
-            match next(talk, &mut at, deadline).await? {
+            match read_message(conn, &mut offset, deadline).await? {
                 (b'Z', _) => return Ok(()),
-                (b'E', error) if !is_pooler_console(&error) => return Err(failed(talk, &error)),
+                (b'E', error) if !is_pgbouncer_console(&error) => return Err(server_error(conn, &error)),
                 _ => {}
             }
         }
@@ -64,11 +64,11 @@ impl Dialogue for Postgres {
 
 /// Starts a login and disconnects before authenticating. Servers don't log this, because psql does
 /// the same before prompting for a password.
-async fn greet(talk: &mut Conversation<'_>, deadline: &mut Deadline<'_>) -> Result<(), Failure> {
-    let nobody = User::new(NOBODY, &LoginOptions::default());
-    talk.say(&nobody.hello(), deadline).await?;
-    match next(talk, &mut 0, deadline).await? {
-        (b'E', error) => match failed(talk, &error) {
+async fn check_without_login(conn: &mut Conversation<'_>, deadline: &mut Deadline<'_>) -> Result<(), Failure> {
+    let user = User::new(PLACEHOLDER_USER, &LoginOptions::default());
+    conn.send(&user.startup_message(), deadline).await?;
+    match read_message(conn, &mut 0, deadline).await? {
+        (b'E', error) => match server_error(conn, &error) {
             // Rejecting the placeholder user still shows that the server is working.
             failure if failure.reason == Reason::Of(&postgres::LOGIN) => Ok(()),
             failure => Err(failure),
@@ -76,6 +76,6 @@ async fn greet(talk: &mut Conversation<'_>, deadline: &mut Deadline<'_>) -> Resu
         // A MySQL greeting can resemble a message header, so also check that the body starts with a
         // small integer, as real `R` and `v` messages do.
         (b'R' | b'v', content) if content.starts_with(&[0]) => Ok(()),
-        _ => Err(strange(talk, "")),
+        _ => Err(unexpected_response(conn, "")),
     }
 }

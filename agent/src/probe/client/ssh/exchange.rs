@@ -1,7 +1,7 @@
 //! SSH key exchange methods: elliptic curves (RFC 5656, RFC 8731), and post-quantum hybrids with
 //! X25519.
 
-use super::packet::{number, text};
+use super::packet::{put_mpint, put_string};
 use crate::clock;
 use crate::probe::tls;
 use ml_kem::MlKem768;
@@ -45,7 +45,7 @@ struct PostQuantumKey {
 /// A key exchange in progress.
 pub(super) struct Exchange {
     /// The client's ephemeral public key.
-    pub(super) public: Vec<u8>,
+    pub(super) public_key: Vec<u8>,
     hash: &'static Algorithm,
     curve: Box<dyn ActiveKeyExchange>,
     decapsulate: Option<Decapsulation>,
@@ -65,12 +65,12 @@ impl Method {
     }
 
     /// Generates ephemeral keys. Returns `None` if the random number generator is unavailable.
-    pub(super) fn begin(&self) -> Option<Exchange> {
-        let curve = tls::groups().into_iter().find(|it| it.name() == self.group)?.start().ok()?;
+    pub(super) fn start(&self) -> Option<Exchange> {
+        let curve = tls::groups().into_iter().find(|group| group.name() == self.group)?.start().ok()?;
         let key = self.post_quantum.map(|generate| generate());
         let (public, decapsulate) = key.map(|key| (key.public, key.decapsulate)).unzip();
-        let public = [&public.unwrap_or_default(), curve.pub_key()].concat();
-        Some(Exchange { public, hash: self.hash, curve, decapsulate })
+        let public_key = [&public.unwrap_or_default(), curve.pub_key()].concat();
+        Some(Exchange { public_key, hash: self.hash, curve, decapsulate })
     }
 }
 
@@ -78,33 +78,33 @@ impl Exchange {
     /// Completes the exchange, and returns the exchange hash that the server signs.
     ///
     /// `transcript` contains both version strings, both `KEXINIT` messages and the host key.
-    pub(super) fn finish(self, said: [&[u8]; 5], theirs: &[u8]) -> Option<Digest> {
-        let mut all = Vec::new();
-        for part in said.into_iter().chain([&self.public, theirs]) {
-            text(&mut all, part);
+    pub(super) fn finish(self, transcript: [&[u8]; 5], server_public: &[u8]) -> Option<Digest> {
+        let mut hash_input = Vec::new();
+        for part in transcript.into_iter().chain([&self.public_key, server_public]) {
+            put_string(&mut hash_input, part);
         }
         match self.decapsulate {
-            None => number(&mut all, self.curve.complete(theirs).ok()?.secret_bytes()),
+            None => put_mpint(&mut hash_input, self.curve.complete(server_public).ok()?.secret_bytes()),
             Some(decapsulate) => {
-                let (ciphertext, point) = theirs.split_last_chunk::<X25519_BYTES>()?;
+                let (ciphertext, point) = server_public.split_last_chunk::<X25519_BYTES>()?;
                 let curve = self.curve.complete(point).ok()?;
-                let both = [&decapsulate(ciphertext)?, curve.secret_bytes()].concat();
-                text(&mut all, digest(self.hash, &both).as_ref());
+                let combined_secret = [&decapsulate(ciphertext)?, curve.secret_bytes()].concat();
+                put_string(&mut hash_input, digest(self.hash, &combined_secret).as_ref());
             }
         }
-        Some(digest(self.hash, &all))
+        Some(digest(self.hash, &hash_input))
     }
 }
 
 fn ml_kem_768() -> PostQuantumKey {
     let (private, public) = MlKem768::generate_keypair_from_rng(&mut clock::rng());
-    let decapsulate = move |text: &[u8]| Some(private.decapsulate_slice(text).ok()?.to_vec());
+    let decapsulate = move |ciphertext: &[u8]| Some(private.decapsulate_slice(ciphertext).ok()?.to_vec());
     PostQuantumKey { public: public.to_bytes().to_vec(), decapsulate: Box::new(decapsulate) }
 }
 
 fn sntrup_761() -> PostQuantumKey {
     let (public, private) = sntrup761::generate_key(clock::rng());
     let decapsulate =
-        move |text: &[u8]| Some(private.decapsulate(&text.try_into().ok()?).as_ref().to_vec());
+        move |ciphertext: &[u8]| Some(private.decapsulate(&ciphertext.try_into().ok()?).as_ref().to_vec());
     PostQuantumKey { public: public.as_ref().to_vec(), decapsulate: Box::new(decapsulate) }
 }

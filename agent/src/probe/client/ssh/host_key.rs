@@ -1,6 +1,6 @@
 //! Computes SSH host key fingerprints and verifies host key signatures.
 
-use super::packet::part;
+use super::packet::read_field;
 use base64::Engine;
 use base64::engine::general_purpose::STANDARD_NO_PAD;
 use p521::ecdsa::signature::Verifier;
@@ -29,50 +29,50 @@ pub(super) fn fingerprint(key: &[u8]) -> String {
 }
 
 /// Returns `true` if `signature` is a valid signature of `message` for the public `key`.
-pub(super) fn has_signed(key: &[u8], signature: &[u8], text: &[u8]) -> bool {
-    verify(key, signature, text).is_some()
+pub(super) fn is_valid_signature(key: &[u8], signature: &[u8], message: &[u8]) -> bool {
+    verify(key, signature, message).is_some()
 }
 
-fn verify(mut key: &[u8], mut signature: &[u8], text: &[u8]) -> Option<()> {
-    let (kind, way) = (part(&mut key)?, part(&mut signature)?);
-    let signed = part(&mut signature)?;
-    let by = |algorithm: &'static dyn VerificationAlgorithm, key: &[u8], signed: &[u8]| {
-        UnparsedPublicKey::new(algorithm, key).verify(text, signed).ok()
+fn verify(mut key: &[u8], mut signature: &[u8], message: &[u8]) -> Option<()> {
+    let (key_type, signature_type) = (read_field(&mut key)?, read_field(&mut signature)?);
+    let signature_bytes = read_field(&mut signature)?;
+    let verify_with = |algorithm: &'static dyn VerificationAlgorithm, key: &[u8], signature_bytes: &[u8]| {
+        UnparsedPublicKey::new(algorithm, key).verify(message, signature_bytes).ok()
     };
     // The key's fields are the curve and point for ECDSA, or the exponent and modulus for RSA.
-    let (first, second) = (part(&mut key)?, part(&mut key));
-    match (kind, way) {
+    let (first, second) = (read_field(&mut key)?, read_field(&mut key));
+    match (key_type, signature_type) {
         (b"ssh-rsa", b"rsa-sha2-256" | b"rsa-sha2-512") => {
             // Use the legacy algorithms, because OpenSSH accepts RSA keys as small as 1024 bits.
-            let algorithm = match way {
+            let algorithm = match signature_type {
                 b"rsa-sha2-256" => &RSA_PKCS1_1024_8192_SHA256_FOR_LEGACY_USE_ONLY,
                 _ => &RSA_PKCS1_1024_8192_SHA512_FOR_LEGACY_USE_ONLY,
             };
-            let (e, n) = (without_zeros(first), without_zeros(second?));
-            RsaPublicKeyComponents { n, e }.verify(algorithm, text, &padded(signed, n.len())?).ok()
+            let (e, n) = (strip_leading_zeros(first), strip_leading_zeros(second?));
+            RsaPublicKeyComponents { n, e }.verify(algorithm, message, &left_pad(signature_bytes, n.len())?).ok()
         }
-        _ if kind != way => None,
-        (b"ssh-ed25519", _) => by(&ED25519, first, signed),
-        (b"ecdsa-sha2-nistp256", _) => by(&ECDSA_P256_SHA256_FIXED, second?, &pair(signed, 32)?),
-        (b"ecdsa-sha2-nistp384", _) => by(&ECDSA_P384_SHA384_FIXED, second?, &pair(signed, 48)?),
+        _ if key_type != signature_type => None,
+        (b"ssh-ed25519", _) => verify_with(&ED25519, first, signature_bytes),
+        (b"ecdsa-sha2-nistp256", _) => verify_with(&ECDSA_P256_SHA256_FIXED, second?, &fixed_ecdsa_signature(signature_bytes, 32)?),
+        (b"ecdsa-sha2-nistp384", _) => verify_with(&ECDSA_P384_SHA384_FIXED, second?, &fixed_ecdsa_signature(signature_bytes, 48)?),
         (b"ecdsa-sha2-nistp521", _) => {
-            let signature = p521::ecdsa::Signature::from_slice(&pair(signed, 66)?).ok()?;
-            p521::ecdsa::VerifyingKey::from_sec1_bytes(second?).ok()?.verify(text, &signature).ok()
+            let signature = p521::ecdsa::Signature::from_slice(&fixed_ecdsa_signature(signature_bytes, 66)?).ok()?;
+            p521::ecdsa::VerifyingKey::from_sec1_bytes(second?).ok()?.verify(message, &signature).ok()
         }
         _ => None,
     }
 }
 
 /// Converts an SSH ECDSA signature to fixed-width `r || s` form, with `width` bytes per integer.
-fn pair(mut signed: &[u8], bytes: usize) -> Option<Vec<u8>> {
-    Some([padded(part(&mut signed)?, bytes)?, padded(part(&mut signed)?, bytes)?].concat())
+fn fixed_ecdsa_signature(mut encoded: &[u8], width: usize) -> Option<Vec<u8>> {
+    Some([left_pad(read_field(&mut encoded)?, width)?, left_pad(read_field(&mut encoded)?, width)?].concat())
 }
 
-fn padded(number: &[u8], bytes: usize) -> Option<Vec<u8>> {
-    let bare = without_zeros(number);
-    Some([&vec![0; bytes.checked_sub(bare.len())?], bare].concat())
+fn left_pad(number: &[u8], width: usize) -> Option<Vec<u8>> {
+    let trimmed = strip_leading_zeros(number);
+    Some([&vec![0; width.checked_sub(trimmed.len())?], trimmed].concat())
 }
 
-fn without_zeros(number: &[u8]) -> &[u8] {
+fn strip_leading_zeros(number: &[u8]) -> &[u8] {
     &number[number.iter().take_while(|byte| **byte == 0).count()..]
 }

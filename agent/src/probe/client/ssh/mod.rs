@@ -12,10 +12,10 @@ mod packet;
 use super::Server;
 use crate::clock;
 use crate::probe::deadline::{Deadline, timed};
-use crate::probe::dial::since;
+use crate::probe::dial::elapsed_since;
 use crate::probe::failure::Failure;
-use crate::probe::{CheckId, Ended, Probe, ProbeContext};
-use handshake::{Handshake, ShownKey};
+use crate::probe::{CheckId, ProbeOutput, Probe, ProbeContext};
+use handshake::{Handshake, PresentedKey};
 use host_key::{KEY_TYPES, KeyType};
 use hyperverge_protocol::monitor::{MonitorSpec, Security};
 use hyperverge_protocol::outcome::{Observation, Outcome, Reason};
@@ -25,14 +25,14 @@ use std::time::{Duration, Instant};
 
 /// How long to wait before repeating a failed key search, unless the server's key changes. OpenSSH
 /// blocks hosts that connect more than once a second without logging in.
-const SEARCH_REST: Duration = Duration::from_secs(60);
+const KEY_SEARCH_COOLDOWN: Duration = Duration::from_secs(60);
 
 /// The probe for `kind: ssh` monitors.
 #[derive(Debug)]
 pub struct SshProbe {
     server: Server,
-    accepted: Vec<String>,
-    last: Mutex<LastSearch>,
+    expected_fingerprints: Vec<String>,
+    last_search: Mutex<LastSearch>,
 }
 
 /// The result of the last search for an expected host key.
@@ -43,7 +43,7 @@ enum LastSearch {
     Found(KeyType),
     /// No key matched. `fingerprint` identifies the key that the server presented first.
     Failed {
-        first: String,
+        fingerprint: String,
         at: Instant,
     },
 }
@@ -51,12 +51,12 @@ enum LastSearch {
 impl Probe for SshProbe {
     fn prepare(context: &ProbeContext, spec: &MonitorSpec) -> Result<Self, Failure> {
         let server = Server::new(context, spec, (&spec.target, ssh::PORT), Security::None, None)?;
-        Ok(Self { server, accepted: spec.ssh.host_keys.clone(), last: Mutex::default() })
+        Ok(Self { server, expected_fingerprints: spec.ssh.host_keys.clone(), last_search: Mutex::default() })
     }
 
-    async fn run(&self, context: &ProbeContext, _check: &CheckId<'_>) -> Ended {
-        timed!(self.server.timeout, |deadline, seen| {
-            self.check(context, &mut deadline, &mut seen).await
+    async fn run(&self, context: &ProbeContext, _check: &CheckId<'_>) -> ProbeOutput {
+        timed!(self.server.timeout, |deadline, observation| {
+            self.check(context, &mut deadline, &mut observation).await
         })
     }
 }
@@ -66,27 +66,27 @@ impl SshProbe {
         &self,
         context: &ProbeContext,
         deadline: &mut Deadline<'_>,
-        seen: &mut Observation,
+        observation: &mut Observation,
     ) -> Result<(), Failure> {
         let mut key_types = KEY_TYPES;
-        if let LastSearch::Found(found) = *self.last() {
+        if let LastSearch::Found(found) = *self.last_search() {
             key_types.sort_by_key(|key_type| *key_type != found);
         }
 
-        let (judged, unknown) = self.connect(context, &key_types, deadline, seen).await;
-        let Some(first) = unknown.filter(|first| !self.rests(first)) else { return judged };
+        let (result, unexpected_key) = self.connect(context, &key_types, deadline, observation).await;
+        let Some(first_key) = unexpected_key.filter(|first_key| !self.is_in_cooldown(first_key)) else { return result };
 
-        for key_type in &first.key_types[1..] {
-            let mut other = Observation::new(Outcome::Ok, None, "");
-            let (judged, unknown) = self.connect(context, &[key_type], deadline, &mut other).await;
-            if unknown.is_none() {
-                (*seen, *self.last()) = (other, LastSearch::Found(key_type));
-                return judged;
+        for key_type in &first_key.key_types[1..] {
+            let mut retry_observation = Observation::new(Outcome::Ok, None, "");
+            let (result, unexpected_key) = self.connect(context, &[key_type], deadline, &mut retry_observation).await;
+            if unexpected_key.is_none() {
+                (*observation, *self.last_search()) = (retry_observation, LastSearch::Found(key_type));
+                return result;
             }
         }
 
-        *self.last() = LastSearch::Failed { first: first.fingerprint, at: clock::monotonic() };
-        judged
+        *self.last_search() = LastSearch::Failed { fingerprint: first_key.fingerprint, at: clock::monotonic() };
+        result
     }
 
     /// Runs one handshake. Also returns the server's key if it was not an expected key.
@@ -95,21 +95,21 @@ impl SshProbe {
         context: &ProbeContext,
         key_types: &[KeyType],
         deadline: &mut Deadline<'_>,
-        seen: &mut Observation,
-    ) -> (Result<(), Failure>, Option<ShownKey>) {
-        let handshake = Handshake { accepted: &self.accepted, key_types, shown: OnceLock::new() };
-        let judged = self.server.check(&handshake, context, deadline, seen).await;
+        observation: &mut Observation,
+    ) -> (Result<(), Failure>, Option<PresentedKey>) {
+        let handshake = Handshake { expected_fingerprints: &self.expected_fingerprints, key_types, presented_key: OnceLock::new() };
+        let result = self.server.check(&handshake, context, deadline, observation).await;
         let is_unknown =
-            judged.as_ref().is_err_and(|it| it.reason == Reason::Of(&ssh::UNKNOWN_KEY));
-        (judged, handshake.shown.into_inner().filter(|_| is_unknown))
+            result.as_ref().is_err_and(|failure| failure.reason == Reason::Of(&ssh::UNKNOWN_KEY));
+        (result, handshake.presented_key.into_inner().filter(|_| is_unknown))
     }
 
-    fn rests(&self, shown: &ShownKey) -> bool {
-        matches!(&*self.last(), LastSearch::Failed { first, at }
-            if *first == shown.fingerprint && since(*at) < SEARCH_REST)
+    fn is_in_cooldown(&self, key: &PresentedKey) -> bool {
+        matches!(&*self.last_search(), LastSearch::Failed { fingerprint, at }
+            if *fingerprint == key.fingerprint && elapsed_since(*at) < KEY_SEARCH_COOLDOWN)
     }
 
-    fn last(&self) -> MutexGuard<'_, LastSearch> {
-        self.last.lock().unwrap_or_else(PoisonError::into_inner)
+    fn last_search(&self) -> MutexGuard<'_, LastSearch> {
+        self.last_search.lock().unwrap_or_else(PoisonError::into_inner)
     }
 }

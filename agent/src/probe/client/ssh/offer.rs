@@ -2,7 +2,7 @@
 
 use super::exchange::{METHODS, Method};
 use super::host_key::KeyType;
-use super::packet::{part, text};
+use super::packet::{read_field, put_string};
 use crate::clock;
 use rand::RngExt;
 
@@ -17,14 +17,14 @@ const MACS: &str = "hmac-sha2-256,hmac-sha2-512,hmac-sha2-256-etm@openssh.com,\
 const COMPRESSIONS: &str = "none,zlib@openssh.com,zlib";
 
 /// Encodes the client's `KEXINIT` message, offering the given host key types.
-pub(super) fn offer(key_types: &[KeyType]) -> Vec<u8> {
+pub(super) fn encode_kexinit(key_types: &[KeyType]) -> Vec<u8> {
     let cookie: [u8; COOKIE_BYTES] = clock::rng().random();
     let methods = METHODS.each_ref().map(|method| method.name).join(",");
     let keys = key_types.concat().join(",");
     let mut message = [&[KEXINIT], &cookie[..]].concat();
     for list in [&methods, &keys, CIPHERS, CIPHERS, MACS, MACS, COMPRESSIONS, COMPRESSIONS, "", ""]
     {
-        text(&mut message, list.as_bytes());
+        put_string(&mut message, list.as_bytes());
     }
     message.extend([0; 5]);
     message
@@ -39,27 +39,27 @@ pub(super) struct Offer<'a> {
 }
 
 impl<'a> Offer<'a> {
-    pub(super) fn read(message: &'a [u8]) -> Option<Self> {
+    pub(super) fn parse(message: &'a [u8]) -> Option<Self> {
         let mut rest = message.get(1 + COOKIE_BYTES..)?;
-        let mut list = || std::str::from_utf8(part(&mut rest)?).ok();
-        Some(Self { methods: list()?, keys: list()?, ciphers: list()? })
+        let mut next_list = || std::str::from_utf8(read_field(&mut rest)?).ok();
+        Some(Self { methods: next_list()?, keys: next_list()?, ciphers: next_list()? })
     }
 
     /// Selects a key exchange method, and returns it with the `key_types` that the server supports.
     /// On failure, describes what the server requires.
-    pub(super) fn agree(
+    pub(super) fn negotiate(
         &self,
         key_types: &[KeyType],
     ) -> Result<(&'static Method, Vec<KeyType>), String> {
-        let has = |list: &str, name: &str| list.split(',').any(|one| one == name);
-        let method = METHODS.iter().find(|method| has(self.methods, method.name));
+        let contains = |list: &str, name: &str| list.split(',').any(|entry| entry == name);
+        let method = METHODS.iter().find(|method| contains(self.methods, method.name));
         let method = method.ok_or_else(|| format!("the key exchange {}", self.methods))?;
-        let has_key = |names: &KeyType| names.iter().any(|name| has(self.keys, name));
+        let has_key = |names: &KeyType| names.iter().any(|name| contains(self.keys, name));
         let common: Vec<KeyType> = key_types.iter().copied().filter(has_key).collect();
         if common.is_empty() {
             return Err(format!("the host key {}", self.keys));
         }
-        match CIPHERS.split(',').any(|name| has(self.ciphers, name)) {
+        match CIPHERS.split(',').any(|name| contains(self.ciphers, name)) {
             true => Ok((method, common)),
             false => Err(format!("the cipher {}", self.ciphers)),
         }

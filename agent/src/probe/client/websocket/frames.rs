@@ -1,6 +1,6 @@
 //! Sends and receives messages on an open WebSocket, using tungstenite for framing.
 
-use crate::probe::client::strange;
+use crate::probe::client::unexpected_response;
 use crate::probe::conversation::Conversation;
 use crate::probe::deadline::Deadline;
 use crate::probe::failure::Failure;
@@ -9,10 +9,10 @@ use std::io;
 use tokio_tungstenite::tungstenite::protocol::{Role, WebSocketConfig};
 use tokio_tungstenite::tungstenite::{Error, Message, WebSocket};
 
-pub(super) struct Frames {
+pub(super) struct MessageStream {
     socket: WebSocket<Buffers>,
     /// Number of received bytes that have been passed to `socket`.
-    at: usize,
+    offset: usize,
 }
 
 /// An in-memory stream for tungstenite, so that the real I/O goes through the `Conversation`, which
@@ -23,70 +23,70 @@ struct Buffers {
     to_send: Vec<u8>,
 }
 
-impl Frames {
+impl MessageStream {
     /// Creates a stream whose first frame starts at `offset` in the received data.
-    pub(super) fn new(at: usize) -> Self {
+    pub(super) fn new(offset: usize) -> Self {
         let config = WebSocketConfig::default()
-            .read_buffer_size(limits::READ_BYTES)
-            .max_frame_size(Some(limits::CONVERSATION_BYTES));
+            .read_buffer_size(limits::READ_BUFFER_BYTES)
+            .max_frame_size(Some(limits::MAX_CONVERSATION_BYTES));
         Self {
             socket: WebSocket::from_raw_socket(Buffers::default(), Role::Client, Some(config)),
-            at,
+            offset,
         }
     }
 
     pub(super) async fn send(
         &mut self,
         message: Message,
-        talk: &mut Conversation<'_>,
+        conn: &mut Conversation<'_>,
         deadline: &mut Deadline<'_>,
     ) {
         // Writing to a buffer does not fail.
         drop(self.socket.write(message));
-        self.flush(talk, deadline).await;
+        self.flush(conn, deadline).await;
     }
 
     /// Returns the next message, replying to pings along the way. Returns `None` once the read
     /// limit is reached.
     pub(super) async fn next(
         &mut self,
-        talk: &mut Conversation<'_>,
+        conn: &mut Conversation<'_>,
         deadline: &mut Deadline<'_>,
     ) -> Result<Option<Message>, Failure> {
-        let is_full = |talk: &Conversation<'_>| talk.heard().len() >= limits::CONVERSATION_BYTES;
+        let is_full = |conn: &Conversation<'_>| conn.received().len() >= limits::MAX_CONVERSATION_BYTES;
         loop {
-            self.socket.get_mut().received.get_mut().extend_from_slice(&talk.heard()[self.at..]);
-            self.at = talk.heard().len();
+            self.socket.get_mut().received.get_mut().extend_from_slice(&conn.received()[self.offset..]);
+            self.offset = conn.received().len();
             match self.socket.read() {
                 Ok(message) => return Ok(Some(message)),
-                Err(Error::Io(_)) if is_full(talk) => return Ok(None),
+                Err(Error::Io(_)) if is_full(conn) => return Ok(None),
                 Err(Error::Capacity(_)) => {
-                    while !is_full(talk) {
-                        talk.hear(deadline).await?;
+                    while !is_full(conn) {
+                        conn.recv(deadline).await?;
                     }
                     return Ok(None);
                 }
-                Err(Error::Io(_)) => self.flush(talk, deadline).await,
-                Err(error) => return Err(strange(talk, &format!("a bad frame ({error})"))),
+                Err(Error::Io(_)) => self.flush(conn, deadline).await,
+                Err(error) => return Err(unexpected_response(conn, &format!("a bad frame ({error})"))),
             }
-            talk.hear(deadline).await?;
+            conn.recv(deadline).await?;
         }
     }
 
     /// Sends buffered frames. Errors are left for the next read to report, because the server may
     /// have replied before closing the connection.
-    async fn flush(&mut self, talk: &mut Conversation<'_>, deadline: &mut Deadline<'_>) {
+    async fn flush(&mut self, conn: &mut Conversation<'_>, deadline: &mut Deadline<'_>) {
         drop(self.socket.flush());
         let bytes = std::mem::take(&mut self.socket.get_mut().to_send);
         if !bytes.is_empty() {
-            drop(talk.say(&bytes, deadline).await);
+            drop(conn.send(&bytes, deadline).await);
         }
     }
 }
 
 impl io::Read for Buffers {
-    fn read(&mut self, into: &mut [u8]) -> io::Result<usize> {
-        match self.received.read(into)? {
+    fn read(&mut self, buf: &mut [u8]) -> io::Result<usize> {
+        match self.received.read(buf)? {
             0 => Err(io::ErrorKind::WouldBlock.into()),
             count => Ok(count),
         }

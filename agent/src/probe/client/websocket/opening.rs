@@ -1,7 +1,7 @@
 //! The HTTP request that opens a WebSocket.
 
 use crate::clock;
-use crate::probe::client::strange;
+use crate::probe::client::unexpected_response;
 use crate::probe::conversation::Conversation;
 use crate::probe::deadline::Deadline;
 use crate::probe::failure::Failure;
@@ -20,23 +20,23 @@ use url::{Position, Url};
 /// The fixed part of the upgrade request, without `Sec-WebSocket-Key` or the terminating blank
 /// line.
 #[derive(Debug)]
-pub(super) struct Opening(String);
+pub(super) struct UpgradeRequest(String);
 
-impl Opening {
+impl UpgradeRequest {
     pub(super) fn new(context: &ProbeContext, spec: &MonitorSpec, url: &Url) -> Self {
-        let part = |range: std::ops::Range<Position>| &url[range];
-        let fixed = spec.http.auth.as_ref().and_then(auth::fixed);
+        let url_slice = |range: std::ops::Range<Position>| &url[range];
+        let authorization = spec.http.auth.as_ref().and_then(auth::static_header);
         let mut headers = vec![
-            ("Host", part(Position::BeforeHost..Position::AfterPort)),
+            ("Host", url_slice(Position::BeforeHost..Position::AfterPort)),
             ("Upgrade", "websocket"),
             ("Connection", "Upgrade"),
             ("Sec-WebSocket-Version", "13"),
             ("User-Agent", context.0.user_agent.to_str().unwrap_or_default()),
         ];
-        headers.extend(fixed.iter().flat_map(HeaderValue::to_str).map(|it| ("Authorization", it)));
+        headers.extend(authorization.iter().flat_map(HeaderValue::to_str).map(|value| ("Authorization", value)));
         // Headers configured on the monitor override the defaults.
         for (name, value) in &spec.websocket.headers {
-            match headers.iter_mut().find(|(known, _)| known.eq_ignore_ascii_case(name)) {
+            match headers.iter_mut().find(|(existing, _)| existing.eq_ignore_ascii_case(name)) {
                 Some(header) => header.1 = value,
                 None => headers.push((name, value)),
             }
@@ -46,17 +46,17 @@ impl Opening {
             headers.iter().map(|(name, value)| format!("{name}: {value}\r\n")).collect();
         Self(format!(
             "GET {} HTTP/1.1\r\n{lines}",
-            part(Position::BeforePath..Position::AfterQuery)
+            url_slice(Position::BeforePath..Position::AfterQuery)
         ))
     }
 
     /// Performs the upgrade, and returns the offset of the first frame in the received data. Sets
     /// `challenges` if the server responds with HTTP 401.
-    pub(super) async fn open(
+    pub(super) async fn send(
         &self,
         headers: &[(HeaderName, HeaderValue)],
         challenges: &OnceLock<String>,
-        talk: &mut Conversation<'_>,
+        conn: &mut Conversation<'_>,
         deadline: &mut Deadline<'_>,
     ) -> Result<usize, Failure> {
         let key = STANDARD.encode(clock::rng().random::<[u8; 16]>());
@@ -65,30 +65,30 @@ impl Opening {
         };
         let lines: String = headers.iter().map(line).collect();
         let request = format!("{}{lines}Sec-WebSocket-Key: {key}\r\n\r\n", self.0);
-        talk.say(request.as_bytes(), deadline).await?;
+        conn.send(request.as_bytes(), deadline).await?;
 
         loop {
-            if let Some(end) = memmem::find(talk.heard(), b"\r\n\r\n") {
-                return judge(talk, &key, challenges).map(|()| end + 4);
+            if let Some(end) = memmem::find(conn.received(), b"\r\n\r\n") {
+                return validate_response(conn, &key, challenges).map(|()| end + 4);
             }
-            if talk.heard().len() > limits::LINE_BYTES * 2 {
-                return Err(strange(talk, ""));
+            if conn.received().len() > limits::MAX_LINE_BYTES * 2 {
+                return Err(unexpected_response(conn, ""));
             }
-            talk.hear(deadline).await?;
+            conn.recv(deadline).await?;
         }
     }
 }
 
 /// Checks that the server accepted the upgrade.
-fn judge(talk: &Conversation<'_>, key: &str, challenges: &OnceLock<String>) -> Result<(), Failure> {
-    let head = String::from_utf8_lossy(talk.answer()).into_owned();
+fn validate_response(conn: &Conversation<'_>, key: &str, challenges: &OnceLock<String>) -> Result<(), Failure> {
+    let head = String::from_utf8_lossy(conn.response()).into_owned();
     let mut lines = head.split("\r\n");
-    let first = lines.next().unwrap_or_default();
-    let status = first.strip_prefix("HTTP/1.1 ").map(|rest| rest.get(..3).unwrap_or_default());
+    let status_line = lines.next().unwrap_or_default();
+    let status = status_line.strip_prefix("HTTP/1.1 ").map(|rest| rest.get(..3).unwrap_or_default());
     let headers = lines.filter_map(|line| line.split_once(':'));
-    let values = |wanted: &'static str| {
-        let named = headers.clone().filter(move |(name, _)| name.eq_ignore_ascii_case(wanted));
-        named.map(|(_, value)| value.trim())
+    let values = |header_name: &'static str| {
+        let matching = headers.clone().filter(move |(name, _)| name.eq_ignore_ascii_case(header_name));
+        matching.map(|(_, value)| value.trim())
     };
 
     if status == Some("401") {
@@ -97,13 +97,13 @@ fn judge(talk: &Conversation<'_>, key: &str, challenges: &OnceLock<String>) -> R
     match status {
         Some("101") => {}
         Some(status) => {
-            let message = format!("{} answered {status} instead of a connection", talk.shown());
+            let message = format!("{} answered {status} instead of a connection", conn.display_name());
             return Err(Failure::target(Reason::Status, message));
         }
-        None => return Err(strange(talk, "")),
+        None => return Err(unexpected_response(conn, "")),
     }
 
-    let accepted = derive_accept_key(key.as_bytes());
-    let agrees = values("sec-websocket-accept").any(|value| value == accepted);
-    if agrees { Ok(()) } else { Err(strange(talk, "a connection for somebody else")) }
+    let expected_accept = derive_accept_key(key.as_bytes());
+    let is_valid = values("sec-websocket-accept").any(|value| value == expected_accept);
+    if is_valid { Ok(()) } else { Err(unexpected_response(conn, "a connection for somebody else")) }
 }

@@ -1,12 +1,12 @@
 //! Runs a WebSocket check, reconnecting if the server requires different credentials.
 
 use super::Websocket;
-use crate::probe::auth::{Credentials, Login};
+use crate::probe::auth::{Credentials, AuthSession};
 use crate::probe::client::{Dialogue, Server};
 use crate::probe::conversation::Conversation;
 use crate::probe::deadline::{Deadline, timed};
 use crate::probe::failure::Failure;
-use crate::probe::{CheckId, Ended, Probe, ProbeContext};
+use crate::probe::{CheckId, ProbeOutput, Probe, ProbeContext};
 use ::http::header::AUTHORIZATION;
 use ::http::{HeaderName, HeaderValue};
 use hyperverge_protocol::egress::parse_url;
@@ -37,43 +37,43 @@ struct Attempt<'a> {
 
 impl Dialogue for Attempt<'_> {
     /// A close frame with status code 1000 (normal closure).
-    const GOODBYE: &'static [u8] = &[0x88, 0x82, 0, 0, 0, 0, 3, 0xe8];
+    const QUIT_COMMAND: &'static [u8] = &[0x88, 0x82, 0, 0, 0, 0, 3, 0xe8];
 
-    async fn converse(
+    async fn exchange(
         &self,
-        talk: &mut Conversation<'_>,
+        conn: &mut Conversation<'_>,
         deadline: &mut Deadline<'_>,
         _: &mut Observation,
     ) -> Result<(), Failure> {
-        let opening = self.websocket.opening.open(&self.headers, &self.challenges, talk, deadline);
-        let first_frame = opening.await?;
-        self.websocket.ask(first_frame, talk, deadline).await
+        let upgrade = self.websocket.upgrade.send(&self.headers, &self.challenges, conn, deadline);
+        let first_frame = upgrade.await?;
+        self.websocket.exchange_messages(first_frame, conn, deadline).await
     }
 }
 
 impl Probe for WebsocketProbe {
     fn prepare(context: &ProbeContext, spec: &MonitorSpec) -> Result<Self, Failure> {
         let url = parse_url(&as_http(&spec.target));
-        let url = url.map_err(|rule| {
-            Failure::unsupported(Reason::UnsupportedSpec, format!("target {rule}"))
+        let url = url.map_err(|error| {
+            Failure::unsupported(Reason::UnsupportedSpec, format!("target {error}"))
         })?;
         let (security, port) =
             if url.scheme() == "https" { (Security::Tls, 443) } else { (Security::None, 80) };
-        let place = &url[Position::BeforeHost..Position::AfterPort];
+        let authority = &url[Position::BeforeHost..Position::AfterPort];
         Ok(Self {
-            server: Server::new(context, spec, (place, port), security, None)?,
+            server: Server::new(context, spec, (authority, port), security, None)?,
             websocket: Websocket::new(context, spec, &url),
             credentials: Credentials::new(context, spec)?,
             url,
         })
     }
 
-    async fn run(&self, context: &ProbeContext, check: &CheckId<'_>) -> Ended {
+    async fn run(&self, context: &ProbeContext, check: &CheckId<'_>) -> ProbeOutput {
         let mut login = None;
-        let ended = timed!(self.server.timeout, |deadline, seen| {
-            self.check(context, check, &mut login, &mut deadline, &mut seen).await
+        let output = timed!(self.server.timeout, |deadline, observation| {
+            self.check(context, check, &mut login, &mut deadline, &mut observation).await
         });
-        Ended { received: login.into_iter().flat_map(Login::into_tokens).collect(), ..ended }
+        ProbeOutput { received_secrets: login.into_iter().flat_map(AuthSession::into_tokens).collect(), ..output }
     }
 }
 
@@ -82,34 +82,34 @@ impl WebsocketProbe {
         &'a self,
         context: &ProbeContext,
         check: &CheckId<'_>,
-        login: &mut Option<Login<'a>>,
+        login: &mut Option<AuthSession<'a>>,
         deadline: &mut Deadline<'_>,
-        seen: &mut Observation,
+        observation: &mut Observation,
     ) -> Result<(), Failure> {
         if let Some(credentials) = &self.credentials {
-            *login = Some(credentials.login(context, deadline).await?);
+            *login = Some(credentials.start_session(context, deadline).await?);
         }
 
         let request = || Request { method: "GET", url: &self.url, headers: Vec::new(), body: &[] };
-        let mut answer: Option<HeaderValue> = None;
+        let mut digest_header: Option<HeaderValue> = None;
         loop {
-            let own = login.iter().flat_map(|login| login.headers(context, request));
-            let credentials = own.chain(answer.clone().map(|it| (AUTHORIZATION, it)));
+            let auth_headers = login.iter().flat_map(|login| login.headers(context, request));
+            let credentials = auth_headers.chain(digest_header.clone().map(|value| (AUTHORIZATION, value)));
             let headers = credentials.chain(check.traceparent()).collect();
             let attempt =
                 Attempt { websocket: &self.websocket, headers, challenges: OnceLock::new() };
-            let judged = self.server.check(&attempt, context, deadline, seen).await;
+            let result = self.server.check(&attempt, context, deadline, observation).await;
 
-            let Some(login) = login.as_mut().filter(|_| answer.is_none()) else { return judged };
+            let Some(login) = login.as_mut().filter(|_| digest_header.is_none()) else { return result };
             let Some(challenges) = attempt.challenges.get() else {
-                return judged.inspect(|()| login.accept());
+                return result.inspect(|()| login.mark_accepted());
             };
-            answer = login.answer(challenges, &request());
-            if answer.is_none() {
-                if !login.renew(context, deadline).await? {
-                    return judged;
+            digest_header = login.digest_response(challenges, &request());
+            if digest_header.is_none() {
+                if !login.refresh_token(context, deadline).await? {
+                    return result;
                 }
-                seen.phases = Default::default();
+                observation.phases = Default::default();
             }
         }
     }

@@ -12,26 +12,26 @@ use std::task::Poll;
 /// If the connection closes, `connection` is set to `None`.
 pub(super) async fn drive<C, T, E>(
     connection: &mut Option<C>,
-    work: impl Future<Output = Result<T, E>>,
+    future: impl Future<Output = Result<T, E>>,
 ) -> Result<T, E>
 where
     C: Future<Output = Result<(), E>> + Unpin,
 {
-    let mut work = pin!(work);
+    let mut future = pin!(future);
     poll_fn(|cx| {
-        if let Poll::Ready(done) = work.as_mut().poll(cx) {
-            return Poll::Ready(done);
+        if let Poll::Ready(result) = future.as_mut().poll(cx) {
+            return Poll::Ready(result);
         }
-        let Some(running) = connection else { return Poll::Pending };
-        let ended = Pin::new(running).poll(cx);
-        let done = work.as_mut().poll(cx);
-        match (ended, done) {
+        let Some(conn) = connection else { return Poll::Pending };
+        let connection_poll = Pin::new(conn).poll(cx);
+        let future_poll = future.as_mut().poll(cx);
+        match (connection_poll, future_poll) {
             (Poll::Ready(Err(error)), Poll::Pending) => Poll::Ready(Err(error)),
-            (Poll::Ready(_), done) => {
+            (Poll::Ready(_), poll) => {
                 *connection = None;
-                done
+                poll
             }
-            (Poll::Pending, done) => done,
+            (Poll::Pending, poll) => poll,
         }
     })
     .await

@@ -1,6 +1,6 @@
 //! Builds request failures, so that all HTTP versions use the same messages.
 
-use super::super::meter::Endless;
+use super::super::meter::ResponseTooLarge;
 use crate::probe::failure::Failure;
 use crate::probe::tls;
 use hyperverge_protocol::outcome::Reason;
@@ -8,87 +8,87 @@ use std::io;
 
 /// How much of the response has been received.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
-pub(super) enum Progress {
+pub(super) enum ResponseProgress {
     /// No part of the response has been received.
-    Asked,
+    RequestSent,
     /// The headers have been partially received.
-    Head,
+    ReadingHeaders,
     /// All headers have been received.
-    Body,
+    ReadingBody,
 }
 
 /// Builds the failures for a request to a particular target.
 #[derive(Debug, Clone, Copy)]
-pub(super) struct Fault<'a> {
+pub(super) struct FailureBuilder<'a> {
     /// Name used for the target in failure messages.
-    pub(super) shown: &'a str,
+    pub(super) display_name: &'a str,
     /// The HTTP version, such as `HTTP/2`.
     pub(super) version: &'static str,
-    pub(super) progress: Progress,
+    pub(super) progress: ResponseProgress,
 }
 
-impl Fault<'_> {
-    fn target(&self, reason: Reason, what: &str) -> Failure {
-        Failure::target(reason, format!("{} {what}", self.shown))
+impl FailureBuilder<'_> {
+    fn target_failure(&self, reason: Reason, description: &str) -> Failure {
+        Failure::target(reason, format!("{} {description}", self.display_name))
     }
 
     /// Converts an I/O error to a failure. Returns `None` if the error only indicates a closed
     /// connection.
-    pub(super) fn io(&self, error: &io::Error) -> Option<Failure> {
-        if let Some(failure) = Failure::of_this_host(error) {
+    pub(super) fn classify_io_error(&self, error: &io::Error) -> Option<Failure> {
+        if let Some(failure) = Failure::from_local_error(error) {
             return Some(failure);
         }
-        match error.get_ref().and_then(|inner| inner.downcast_ref::<Endless>()) {
-            Some(Endless::Head) => Some(self.headers_too_large()),
-            Some(Endless::Body) => Some(self.endless_body()),
-            None => tls::judge_read(self.shown, error),
+        match error.get_ref().and_then(|inner| inner.downcast_ref::<ResponseTooLarge>()) {
+            Some(ResponseTooLarge::Head) => Some(self.headers_too_large()),
+            Some(ResponseTooLarge::Body) => Some(self.body_too_large()),
+            None => tls::classify_read_error(self.display_name, error),
         }
     }
 
     pub(super) fn headers_too_large(&self) -> Failure {
-        self.target(Reason::HttpHeadersTooLarge, "sent more headers than are read")
+        self.target_failure(Reason::HttpHeadersTooLarge, "sent more headers than are read")
     }
 
-    pub(super) fn endless_body(&self) -> Failure {
-        self.target(Reason::HttpMalformed, "sent far more than its body is long")
+    pub(super) fn body_too_large(&self) -> Failure {
+        self.target_failure(Reason::HttpMalformed, "sent far more than its body is long")
     }
 
     pub(super) fn malformed(&self) -> Failure {
-        let what = format!("sent an answer that cannot be read as {}", self.version);
-        self.target(Reason::HttpMalformed, &what)
+        let description = format!("sent an answer that cannot be read as {}", self.version);
+        self.target_failure(Reason::HttpMalformed, &description)
     }
 
     /// Returns the failure for a server that responded before the request was sent.
-    pub(super) fn unasked(&self) -> Failure {
-        self.target(Reason::HttpMalformed, "answered before it was asked")
+    pub(super) fn unsolicited_response(&self) -> Failure {
+        self.target_failure(Reason::HttpMalformed, "answered before it was asked")
     }
 
     /// Returns the failure for a server that doesn't use the requested HTTP version.
-    pub(super) fn version(&self, what: &str) -> Failure {
-        self.target(Reason::HttpVersion, what)
+    pub(super) fn version_mismatch(&self, description: &str) -> Failure {
+        self.target_failure(Reason::HttpVersion, description)
     }
 
-    pub(super) fn encoding(&self) -> Failure {
-        self.target(Reason::HttpEncoding, "sent a body that cannot be decoded")
+    pub(super) fn invalid_encoding(&self) -> Failure {
+        self.target_failure(Reason::HttpEncoding, "sent a body that cannot be decoded")
     }
 
     /// Returns the failure for a server that stopped sending data.
-    pub(super) fn silent(&self) -> Failure {
+    pub(super) fn timed_out(&self) -> Failure {
         let reason = match self.progress {
-            Progress::Asked => Reason::TimeoutProcessing,
-            Progress::Head | Progress::Body => Reason::TimeoutTransfer,
+            ResponseProgress::RequestSent => Reason::TimeoutProcessing,
+            ResponseProgress::ReadingHeaders | ResponseProgress::ReadingBody => Reason::TimeoutTransfer,
         };
-        self.target(reason, "stopped answering on the connection")
+        self.target_failure(reason, "stopped answering on the connection")
     }
 
     /// Returns the failure for a server that aborted the connection or request. `action` is a
     /// phrase such as "closed the connection".
-    pub(super) fn ended(&self, how: &str) -> Failure {
-        let (reason, when) = match self.progress {
-            Progress::Asked => (Reason::ResetProcessing, "without answering"),
-            Progress::Head => (Reason::ResetTransfer, "in the middle of its headers"),
-            Progress::Body => (Reason::ResetTransfer, "in the middle of its answer"),
+    pub(super) fn aborted(&self, action: &str) -> Failure {
+        let (reason, stage) = match self.progress {
+            ResponseProgress::RequestSent => (Reason::ResetProcessing, "without answering"),
+            ResponseProgress::ReadingHeaders => (Reason::ResetTransfer, "in the middle of its headers"),
+            ResponseProgress::ReadingBody => (Reason::ResetTransfer, "in the middle of its answer"),
         };
-        self.target(reason, &format!("{how} {when}"))
+        self.target_failure(reason, &format!("{action} {stage}"))
     }
 }

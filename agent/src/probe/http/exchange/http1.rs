@@ -3,10 +3,10 @@
 //! A target is up if real clients can read its responses, so headers are parsed as leniently as in
 //! browsers and curl. Ambiguous body framing is still an error.
 
-use super::super::meter::{Meter, Metered};
+use super::super::meter::{Meter, MeteredStream};
 use super::super::stream::Stream;
 use super::drive::drive;
-use super::fault::{Fault, Progress};
+use super::fault::{FailureBuilder, ResponseProgress};
 use crate::probe::deadline::{Deadline, Phase};
 use crate::probe::failure::Failure;
 use crate::probe::limits;
@@ -22,20 +22,20 @@ use std::io;
 use std::sync::Arc;
 use std::time::Duration;
 
-type Connection = http1::Connection<TokioIo<Metered>, Full<Bytes>>;
+type Connection = http1::Connection<TokioIo<MeteredStream>, Full<Bytes>>;
 
 pub(in super::super) struct Exchange<'a> {
-    stream: Option<Metered>,
+    stream: Option<MeteredStream>,
     connection: Option<Connection>,
     body: Option<Incoming>,
     meter: Arc<Meter>,
-    shown: &'a str,
+    display_name: &'a str,
 }
 
 impl<'a> Exchange<'a> {
-    pub(super) fn new(stream: Stream, shown: &'a str) -> Self {
-        let (stream, meter) = Metered::new(stream);
-        Self { stream: Some(stream), connection: None, body: None, meter, shown }
+    pub(super) fn new(stream: Stream, display_name: &'a str) -> Self {
+        let (stream, meter) = MeteredStream::new(stream);
+        Self { stream: Some(stream), connection: None, body: None, meter, display_name }
     }
 
     pub(super) async fn send(
@@ -44,36 +44,36 @@ impl<'a> Exchange<'a> {
         deadline: &mut Deadline<'_>,
     ) -> Result<Parts, Failure> {
         let Some(stream) = self.stream.take() else {
-            return Err(self.fault().ended("closed the connection"));
+            return Err(self.failure_builder().aborted("closed the connection"));
         };
         let (mut sender, connection) =
-            builder().handshake(TokioIo::new(stream)).await.map_err(|error| self.judge(&error))?;
+            builder().handshake(TokioIo::new(stream)).await.map_err(|error| self.classify_error(&error))?;
         self.connection = Some(connection);
 
-        let answered = drive(&mut self.connection, sender.send_request(request.map(Full::new)));
-        let answer = match deadline.within(Phase::Processing, answered).await {
-            Err(_) if self.meter.answered() => return Err(deadline.struck(Phase::Transfer)),
-            Err(struck) => return Err(struck),
-            Ok(Err(error)) => return Err(self.judge(&error)),
-            Ok(Ok(answer)) => answer,
+        let response_future = drive(&mut self.connection, sender.send_request(request.map(Full::new)));
+        let response = match deadline.run_phase(Phase::Processing, response_future).await {
+            Err(_) if self.meter.has_response() => return Err(deadline.timeout_failure(Phase::Transfer)),
+            Err(timeout) => return Err(timeout),
+            Ok(Err(error)) => return Err(self.classify_error(&error)),
+            Ok(Ok(response)) => response,
         };
 
-        self.meter.end_head();
-        let (head, body) = answer.into_parts();
+        self.meter.mark_headers_complete();
+        let (head, body) = response.into_parts();
         self.body = Some(body);
         Ok(head)
     }
 
-    pub(super) async fn chunk(
+    pub(super) async fn next_chunk(
         &mut self,
         deadline: &mut Deadline<'_>,
     ) -> Result<Option<Bytes>, Failure> {
         while let Some(body) = &mut self.body {
             let frame = drive(&mut self.connection, async { body.frame().await.transpose() });
-            let frame = match deadline.within(Phase::Transfer, frame).await? {
+            let frame = match deadline.run_phase(Phase::Transfer, frame).await? {
                 Ok(Some(frame)) => frame,
                 Ok(None) => break,
-                Err(error) => return Err(self.judge(&error)),
+                Err(error) => return Err(self.classify_error(&error)),
             };
             if let Ok(data) = frame.into_data() {
                 return Ok(Some(data));
@@ -82,57 +82,57 @@ impl<'a> Exchange<'a> {
         Ok(None)
     }
 
-    pub(super) fn allow(&self, bytes: u64) {
-        self.meter.allow(bytes);
+    pub(super) fn raise_body_limit(&self, bytes: u64) {
+        self.meter.raise_body_limit(bytes);
     }
 
-    pub(super) fn processing(&self) -> Option<Duration> {
-        self.meter.processing()
+    pub(super) fn processing_time(&self) -> Option<Duration> {
+        self.meter.processing_time()
     }
 
-    pub(super) fn transfer(&self, over: bool) -> Option<Duration> {
-        self.meter.transfer(over)
+    pub(super) fn transfer_time(&self, is_complete: bool) -> Option<Duration> {
+        self.meter.transfer_time(is_complete)
     }
 
-    pub(super) fn fault(&self) -> Fault<'_> {
-        let progress = match (&self.body, self.meter.answered()) {
-            (Some(_), _) => Progress::Body,
-            (None, true) => Progress::Head,
-            (None, false) => Progress::Asked,
+    pub(super) fn failure_builder(&self) -> FailureBuilder<'_> {
+        let progress = match (&self.body, self.meter.has_response()) {
+            (Some(_), _) => ResponseProgress::ReadingBody,
+            (None, true) => ResponseProgress::ReadingHeaders,
+            (None, false) => ResponseProgress::RequestSent,
         };
-        Fault { shown: self.shown, version: "HTTP/1.1", progress }
+        FailureBuilder { display_name: self.display_name, version: "HTTP/1.1", progress }
     }
 
     /// Converts a hyper error to a check failure.
-    fn judge(&self, error: &hyper::Error) -> Failure {
-        let fault = self.fault();
-        if let Some(failure) = self.meter.take_error().and_then(|error| fault.io(&error)) {
+    fn classify_error(&self, error: &hyper::Error) -> Failure {
+        let failures = self.failure_builder();
+        if let Some(failure) = self.meter.take_error().and_then(|error| failures.classify_io_error(&error)) {
             return failure;
         }
         if error.is_parse_too_large() {
-            return fault.headers_too_large();
+            return failures.headers_too_large();
         }
         if error.is_parse_version_h2() {
-            return fault.version("answered in HTTP/2 without having agreed on it");
+            return failures.version_mismatch("answered in HTTP/2 without having agreed on it");
         }
 
         // hyper uses these error kinds for invalid chunked encoding.
-        let malformed = source::<io::Error>(error).is_some_and(|io| {
-            matches!(io.kind(), io::ErrorKind::InvalidData | io::ErrorKind::InvalidInput)
+        let is_malformed = find_source::<io::Error>(error).is_some_and(|cause| {
+            matches!(cause.kind(), io::ErrorKind::InvalidData | io::ErrorKind::InvalidInput)
         });
         // hyper cancels the request without sending it if the server sends data first.
-        let unasked = error.is_canceled()
-            && source::<hyper::Error>(error).is_some_and(|cause| {
-                !cause.is_incomplete_message() && source::<io::Error>(cause).is_none()
+        let is_unsolicited = error.is_canceled()
+            && find_source::<hyper::Error>(error).is_some_and(|cause| {
+                !cause.is_incomplete_message() && find_source::<io::Error>(cause).is_none()
             });
 
-        if unasked {
-            return fault.unasked();
+        if is_unsolicited {
+            return failures.unsolicited_response();
         }
-        if error.is_parse() || malformed {
-            return fault.malformed();
+        if error.is_parse() || is_malformed {
+            return failures.malformed();
         }
-        fault.ended("closed the connection")
+        failures.aborted("closed the connection")
     }
 }
 
@@ -141,8 +141,8 @@ impl<'a> Exchange<'a> {
 fn builder() -> http1::Builder {
     let mut builder = http1::Builder::new();
     builder
-        .max_buf_size(limits::HEAD_BYTES)
-        .max_headers(limits::HEADERS)
+        .max_buf_size(limits::MAX_HEADER_BYTES)
+        .max_headers(limits::MAX_HEADERS)
         // Clients must treat obsolete line folding as spaces (RFC 9112, section 5.2).
         .allow_obsolete_multiline_headers_in_responses(true)
         .allow_spaces_after_header_name_in_responses(true)
@@ -151,11 +151,11 @@ fn builder() -> http1::Builder {
 }
 
 /// Returns the first error of type `E` in the source chain of `error`.
-fn source<E: Error + 'static>(error: &hyper::Error) -> Option<&E> {
+fn find_source<E: Error + 'static>(error: &hyper::Error) -> Option<&E> {
     let mut next: Option<&(dyn Error + 'static)> = error.source();
     while let Some(error) = next {
-        if let Some(found) = error.downcast_ref() {
-            return Some(found);
+        if let Some(cause) = error.downcast_ref() {
+            return Some(cause);
         }
         // Use `get_ref`, because `io::Error::source` skips the wrapped error.
         let inner = error.downcast_ref::<io::Error>().and_then(io::Error::get_ref);

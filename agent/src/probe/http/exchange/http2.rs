@@ -11,15 +11,15 @@
 //! A server sends its settings before the response, so the `processing` phase ends when the
 //! response headers are read, rather than at the first byte.
 
-use super::super::meter::{Meter, Metered};
+use super::super::meter::{Meter, MeteredStream};
 use super::super::stream::Stream;
 use super::super::target::Target;
-use super::Missing;
+use super::RemainingBytes;
 use super::drive::drive;
-use super::fault::{Fault, Progress};
+use super::fault::{FailureBuilder, ResponseProgress};
 use crate::clock;
 use crate::probe::deadline::{Deadline, Phase};
-use crate::probe::dial::since;
+use crate::probe::dial::elapsed_since;
 use crate::probe::failure::Failure;
 use crate::probe::limits;
 use ::http::response::Parts;
@@ -33,30 +33,30 @@ use std::time::{Duration, Instant};
 use tokio::io::BufWriter;
 
 pub(in super::super) struct Exchange<'a> {
-    stream: Option<Metered>,
-    connection: Option<Connection<BufWriter<Metered>, Bytes>>,
+    stream: Option<MeteredStream>,
+    connection: Option<Connection<BufWriter<MeteredStream>, Bytes>>,
     /// Retained because dropping the sender closes the connection.
     sender: Option<SendRequest<Bytes>>,
     body: Option<RecvStream>,
-    missing: Missing,
+    remaining: RemainingBytes,
     meter: Arc<Meter>,
-    asked: Option<Instant>,
-    answered: Option<Instant>,
+    request_sent_at: Option<Instant>,
+    headers_received_at: Option<Instant>,
     target: &'a Target,
 }
 
 impl<'a> Exchange<'a> {
     pub(super) fn new(stream: Stream, target: &'a Target) -> Self {
-        let (stream, meter) = Metered::new(stream);
+        let (stream, meter) = MeteredStream::new(stream);
         Self {
             stream: Some(stream),
             connection: None,
             sender: None,
             body: None,
-            missing: Missing::default(),
+            remaining: RemainingBytes::default(),
             meter,
-            asked: None,
-            answered: None,
+            request_sent_at: None,
+            headers_received_at: None,
             target,
         }
     }
@@ -67,55 +67,55 @@ impl<'a> Exchange<'a> {
         deadline: &mut Deadline<'_>,
     ) -> Result<Parts, Failure> {
         let Some(stream) = self.stream.take() else {
-            return Err(self.fault().ended("closed the connection"));
+            return Err(self.failure_builder().aborted("closed the connection"));
         };
-        let (head, body) = self.target.absolute(request).into_parts();
+        let (head, body) = self.target.to_absolute_form(request).into_parts();
         let method = head.method.clone();
-        let begun =
-            deadline.within(Phase::Processing, builder().handshake(BufWriter::new(stream))).await?;
-        let (mut sender, connection) = begun.map_err(|error| self.judge(&error))?;
+        let handshake =
+            deadline.run_phase(Phase::Processing, builder().handshake(BufWriter::new(stream))).await?;
+        let (mut sender, connection) = handshake.map_err(|error| self.classify_error(&error))?;
         self.connection = Some(connection);
 
-        let (answer, mut sending) = sender
+        let (response_future, mut send_stream) = sender
             .send_request(Request::from_parts(head, ()), body.is_empty())
-            .map_err(|error| self.judge(&error))?;
+            .map_err(|error| self.classify_error(&error))?;
         self.sender = Some(sender);
         if !body.is_empty() {
-            sending.send_data(body, true).map_err(|error| self.judge(&error))?;
+            send_stream.send_data(body, true).map_err(|error| self.classify_error(&error))?;
         }
-        self.asked = Some(clock::monotonic());
+        self.request_sent_at = Some(clock::monotonic());
 
-        let answered = drive(&mut self.connection, answer);
-        let answer = match deadline.within(Phase::Processing, answered).await? {
-            Ok(answer) => answer,
-            Err(error) => return Err(self.judge(&error)),
+        let response_future = drive(&mut self.connection, response_future);
+        let response = match deadline.run_phase(Phase::Processing, response_future).await? {
+            Ok(response) => response,
+            Err(error) => return Err(self.classify_error(&error)),
         };
-        self.answered = Some(self.meter.last_read().unwrap_or_else(clock::monotonic));
-        self.meter.end_head();
-        self.connection.as_mut().map(widen);
+        self.headers_received_at = Some(self.meter.last_read_at().unwrap_or_else(clock::monotonic));
+        self.meter.mark_headers_complete();
+        self.connection.as_mut().map(grow_windows);
 
-        let (head, body) = answer.into_parts();
-        self.missing = Missing::announced(&method, &head);
+        let (head, body) = response.into_parts();
+        self.remaining = RemainingBytes::from_headers(&method, &head);
         self.body = Some(body);
         Ok(head)
     }
 
-    pub(super) async fn chunk(
+    pub(super) async fn next_chunk(
         &mut self,
         deadline: &mut Deadline<'_>,
     ) -> Result<Option<Bytes>, Failure> {
         let Some(body) = &mut self.body else { return Ok(None) };
         let next = drive(&mut self.connection, async { body.data().await.transpose() });
-        match deadline.within(Phase::Transfer, next).await? {
+        match deadline.run_phase(Phase::Transfer, next).await? {
             Ok(Some(chunk)) => {
-                self.missing.take(chunk.len());
+                self.remaining.consume(chunk.len());
                 // Ignore errors: this fails only if the stream has closed, which the next read
                 // reports.
                 drop(body.flow_control().release_capacity(chunk.len()));
                 Ok(Some(chunk))
             }
             Ok(None) => Ok(None),
-            Err(error) => Err(self.judge(&error)),
+            Err(error) => Err(self.classify_error(&error)),
         }
     }
 
@@ -125,55 +125,55 @@ impl<'a> Exchange<'a> {
     ) -> Result<HeaderMap, Failure> {
         let Some(body) = &mut self.body else { return Ok(HeaderMap::new()) };
         let next = drive(&mut self.connection, body.trailers());
-        let trailers = deadline.within(Phase::Transfer, next).await?;
-        Ok(trailers.map_err(|error| self.judge(&error))?.unwrap_or_default())
+        let trailers = deadline.run_phase(Phase::Transfer, next).await?;
+        Ok(trailers.map_err(|error| self.classify_error(&error))?.unwrap_or_default())
     }
 
-    pub(super) fn allow(&self, bytes: u64) {
-        self.meter.allow(bytes);
+    pub(super) fn raise_body_limit(&self, bytes: u64) {
+        self.meter.raise_body_limit(bytes);
     }
 
-    pub(super) fn processing(&self) -> Option<Duration> {
-        let asked = self.asked?;
-        let took = self.answered.map(|at| at.saturating_duration_since(asked));
-        Some(took.unwrap_or_else(|| since(asked)))
+    pub(super) fn processing_time(&self) -> Option<Duration> {
+        let sent_at = self.request_sent_at?;
+        let elapsed = self.headers_received_at.map(|at| at.saturating_duration_since(sent_at));
+        Some(elapsed.unwrap_or_else(|| elapsed_since(sent_at)))
     }
 
-    pub(super) fn transfer(&self, over: bool) -> Option<Duration> {
-        let answered = self.answered?;
-        let last = if over { self.meter.last_read() } else { None };
-        Some(last.map_or_else(|| since(answered), |at| at.saturating_duration_since(answered)))
+    pub(super) fn transfer_time(&self, is_complete: bool) -> Option<Duration> {
+        let start = self.headers_received_at?;
+        let end = if is_complete { self.meter.last_read_at() } else { None };
+        Some(end.map_or_else(|| elapsed_since(start), |at| at.saturating_duration_since(start)))
     }
 
-    pub(super) fn fault(&self) -> Fault<'_> {
-        let progress = if self.body.is_some() { Progress::Body } else { Progress::Asked };
-        Fault { shown: &self.target.shown, version: "HTTP/2", progress }
+    pub(super) fn failure_builder(&self) -> FailureBuilder<'_> {
+        let progress = if self.body.is_some() { ResponseProgress::ReadingBody } else { ResponseProgress::RequestSent };
+        FailureBuilder { display_name: &self.target.display_name, version: "HTTP/2", progress }
     }
 
-    fn judge(&self, error: &h2::Error) -> Failure {
-        let fault = self.fault();
-        if self.meter.speaks_http1() {
-            return fault.version("answered in HTTP/1 where HTTP/2 was expected");
+    fn classify_error(&self, error: &h2::Error) -> Failure {
+        let failures = self.failure_builder();
+        if self.meter.is_http1() {
+            return failures.version_mismatch("answered in HTTP/1 where HTTP/2 was expected");
         }
-        if let Some(failure) = self.meter.take_error().and_then(|error| fault.io(&error)) {
+        if let Some(failure) = self.meter.take_error().and_then(|error| failures.classify_io_error(&error)) {
             return failure;
         }
 
         match error.reason() {
             Some(Reason::HTTP_1_1_REQUIRED) if error.is_remote() => {
-                fault.version("wants HTTP/1.1 for this request")
+                failures.version_mismatch("wants HTTP/1.1 for this request")
             }
             Some(reason) if error.is_remote() => {
-                fault.ended(&format!("ended the request ({})", reason.description()))
+                failures.aborted(&format!("ended the request ({})", reason.description()))
             }
             // `h2` uses this code for too many CONTINUATION frames and for oversized header lists.
-            Some(Reason::ENHANCE_YOUR_CALM) if self.body.is_none() => fault.headers_too_large(),
+            Some(Reason::ENHANCE_YOUR_CALM) if self.body.is_none() => failures.headers_too_large(),
             // `h2` also reports a truncated body as a protocol error.
-            Some(Reason::PROTOCOL_ERROR) if error.is_reset() && self.missing.any() => {
-                fault.ended("ended the request")
+            Some(Reason::PROTOCOL_ERROR) if error.is_reset() && self.remaining.has_remaining() => {
+                failures.aborted("ended the request")
             }
-            Some(_) => fault.malformed(),
-            None => fault.ended("closed the connection"),
+            Some(_) => failures.malformed(),
+            None => failures.aborted("closed the connection"),
         }
     }
 }
@@ -182,12 +182,12 @@ impl<'a> Exchange<'a> {
 /// received before the end of the headers counts towards the header limit.
 fn builder() -> Builder {
     let mut builder = Builder::new();
-    builder.enable_push(false).max_header_list_size(limits::HEADER_LIST_BYTES);
+    builder.enable_push(false).max_header_list_size(limits::MAX_HEADER_LIST_BYTES);
     builder
 }
 
 /// Grows the flow control windows to fit a full body, so that the agent never stalls the transfer.
-fn widen(connection: &mut Connection<BufWriter<Metered>, Bytes>) {
+fn grow_windows(connection: &mut Connection<BufWriter<MeteredStream>, Bytes>) {
     let window = u32::try_from(DEFAULT_BODY_LIMIT).unwrap_or(u32::MAX);
     connection.set_target_window_size(window);
     // This fails only if an earlier settings change is unacknowledged, in which case the window

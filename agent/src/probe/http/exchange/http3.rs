@@ -4,15 +4,15 @@
 //! received on the connection and aborts oversized responses.
 
 use super::super::target::Target;
-use super::Missing;
+use super::RemainingBytes;
 use super::drive::drive;
-use super::fault::{Fault, Progress};
+use super::fault::{FailureBuilder, ResponseProgress};
 use crate::clock;
 use crate::probe::deadline::{Deadline, Phase};
-use crate::probe::dial::since;
+use crate::probe::dial::elapsed_since;
 use crate::probe::failure::Failure;
 use crate::probe::limits;
-use crate::probe::tls::judge_close;
+use crate::probe::tls::classify_quic_close;
 use ::http::response::Parts;
 use ::http::{Method, Request};
 use bytes::{Buf, Bytes};
@@ -24,45 +24,45 @@ use std::pin::Pin;
 use std::task::{Context, Poll};
 use std::time::{Duration, Instant};
 
-type Answer = RequestStream<BidiStream<Bytes>, Bytes>;
+type ResponseStream = RequestStream<BidiStream<Bytes>, Bytes>;
 
 pub(in super::super) struct Exchange<'a> {
     quic: quinn::Connection,
-    connection: Option<Driver>,
+    connection: Option<ConnectionDriver>,
     /// Retained because dropping the sender closes the connection.
     sender: Option<SendRequest<OpenStreams, Bytes>>,
-    answer: Option<Answer>,
+    response: Option<ResponseStream>,
     /// Tracked here because `h3` doesn't enforce `Content-Length`.
-    missing: Missing,
-    bodiless: bool,
-    asked: Option<Instant>,
-    answered: Option<Instant>,
-    last: Option<Instant>,
+    remaining: RemainingBytes,
+    ignore_body: bool,
+    request_sent_at: Option<Instant>,
+    headers_received_at: Option<Instant>,
+    last_read_at: Option<Instant>,
     target: &'a Target,
 }
 
 /// The reason an HTTP/3 request failed.
-enum Broken {
+enum RequestError {
     Stream(StreamError),
     Connection,
-    Endless,
+    ResponseTooLarge,
 }
 
 /// A future that drives the connection and limits the number of bytes received.
-struct Driver {
+struct ConnectionDriver {
     connection: h3::client::Connection<h3_quinn::Connection, Bytes>,
     quic: quinn::Connection,
-    most: u64,
+    max_rx_bytes: u64,
 }
 
-impl Future for Driver {
-    type Output = Result<(), Broken>;
+impl Future for ConnectionDriver {
+    type Output = Result<(), RequestError>;
 
     fn poll(mut self: Pin<&mut Self>, cx: &mut Context<'_>) -> Poll<Self::Output> {
-        if self.quic.stats().udp_rx.bytes > self.most {
-            return Poll::Ready(Err(Broken::Endless));
+        if self.quic.stats().udp_rx.bytes > self.max_rx_bytes {
+            return Poll::Ready(Err(RequestError::ResponseTooLarge));
         }
-        self.connection.poll_close(cx).map(|_| Err(Broken::Connection))
+        self.connection.poll_close(cx).map(|_| Err(RequestError::Connection))
     }
 }
 
@@ -72,12 +72,12 @@ impl<'a> Exchange<'a> {
             quic,
             connection: None,
             sender: None,
-            answer: None,
-            missing: Missing::default(),
-            bodiless: false,
-            asked: None,
-            answered: None,
-            last: None,
+            response: None,
+            remaining: RemainingBytes::default(),
+            ignore_body: false,
+            request_sent_at: None,
+            headers_received_at: None,
+            last_read_at: None,
             target,
         }
     }
@@ -88,46 +88,46 @@ impl<'a> Exchange<'a> {
         deadline: &mut Deadline<'_>,
     ) -> Result<Parts, Failure> {
         let method = request.method().clone();
-        let mut answer = match deadline.within(Phase::Processing, self.begin(request)).await? {
-            Ok(answer) => answer,
-            Err(broken) => return Err(self.judge(&broken)),
+        let mut stream = match deadline.run_phase(Phase::Processing, self.start_request(request)).await? {
+            Ok(stream) => stream,
+            Err(error) => return Err(self.classify_error(&error)),
         };
-        self.asked = Some(clock::monotonic());
+        self.request_sent_at = Some(clock::monotonic());
 
-        let answered = drive(&mut self.connection, final_head(&mut answer));
-        let head = match deadline.within(Phase::Processing, answered).await? {
+        let head_future = drive(&mut self.connection, read_final_headers(&mut stream));
+        let head = match deadline.run_phase(Phase::Processing, head_future).await? {
             Ok(head) => head,
-            Err(broken) => return Err(self.judge(&broken)),
+            Err(error) => return Err(self.classify_error(&error)),
         };
-        self.answered = Some(clock::monotonic());
-        self.last = self.answered;
+        self.headers_received_at = Some(clock::monotonic());
+        self.last_read_at = self.headers_received_at;
 
-        self.allow(limits::BODY_PHASE_BYTES);
-        self.missing = Missing::announced(&method, &head);
+        self.raise_body_limit(limits::MAX_BODY_PHASE_BYTES);
+        self.remaining = RemainingBytes::from_headers(&method, &head);
         // Some servers send a body in response to HEAD, so ignore it.
-        self.bodiless = method == Method::HEAD;
-        self.answer = Some(answer);
+        self.ignore_body = method == Method::HEAD;
+        self.response = Some(stream);
         Ok(head)
     }
 
     /// Opens a stream and sends the request.
-    async fn begin(&mut self, request: Request<Bytes>) -> Result<Answer, Broken> {
-        let (head, body) = self.target.absolute(request).into_parts();
-        let most = self.quic.stats().udp_rx.bytes.saturating_add(limits::HEAD_PHASE_BYTES);
+    async fn start_request(&mut self, request: Request<Bytes>) -> Result<ResponseStream, RequestError> {
+        let (head, body) = self.target.to_absolute_form(request).into_parts();
+        let max_rx_bytes = self.quic.stats().udp_rx.bytes.saturating_add(limits::MAX_HEADER_PHASE_BYTES);
         let mut builder = h3::client::builder();
-        builder.max_field_section_size(limits::HEADER_LIST_BYTES.into()).send_grease(false);
-        let below = h3_quinn::Connection::new(self.quic.clone());
+        builder.max_field_section_size(limits::MAX_HEADER_LIST_BYTES.into()).send_grease(false);
+        let transport = h3_quinn::Connection::new(self.quic.clone());
         let (connection, mut sender) =
-            builder.build(below).await.map_err(|_| Broken::Connection)?;
-        self.connection = Some(Driver { connection, quic: self.quic.clone(), most });
+            builder.build(transport).await.map_err(|_| RequestError::Connection)?;
+        self.connection = Some(ConnectionDriver { connection, quic: self.quic.clone(), max_rx_bytes });
 
         let stream = drive(&mut self.connection, async {
             let request = Request::from_parts(head, ());
-            let mut stream = sender.send_request(request).await.map_err(Broken::Stream)?;
+            let mut stream = sender.send_request(request).await.map_err(RequestError::Stream)?;
             if !body.is_empty() {
-                stream.send_data(body).await.map_err(Broken::Stream)?;
+                stream.send_data(body).await.map_err(RequestError::Stream)?;
             }
-            stream.finish().await.map_err(Broken::Stream)?;
+            stream.finish().await.map_err(RequestError::Stream)?;
             Ok(stream)
         });
         let stream = stream.await?;
@@ -135,107 +135,107 @@ impl<'a> Exchange<'a> {
         Ok(stream)
     }
 
-    pub(super) async fn chunk(
+    pub(super) async fn next_chunk(
         &mut self,
         deadline: &mut Deadline<'_>,
     ) -> Result<Option<Bytes>, Failure> {
-        let Some(answer) = self.answer.as_mut().filter(|_| !self.bodiless) else {
+        let Some(stream) = self.response.as_mut().filter(|_| !self.ignore_body) else {
             return Ok(None);
         };
         let next = drive(&mut self.connection, async {
             // `h3` returns `None` for an empty frame as well as at the end of the stream. Read
             // twice to tell them apart, since only the end is reported again.
             for _ in 0..2 {
-                let data = answer.recv_data().await.map_err(Broken::Stream)?;
+                let data = stream.recv_data().await.map_err(RequestError::Stream)?;
                 if let Some(mut data) = data {
                     return Ok(Some(data.copy_to_bytes(data.remaining())));
                 }
             }
             Ok(None)
         });
-        let chunk = match deadline.within(Phase::Transfer, next).await? {
+        let chunk = match deadline.run_phase(Phase::Transfer, next).await? {
             Ok(chunk) => chunk,
-            Err(broken) => return Err(self.judge(&broken)),
+            Err(error) => return Err(self.classify_error(&error)),
         };
 
-        self.last = Some(clock::monotonic());
-        self.missing.take(chunk.as_ref().map_or(0, Bytes::len));
-        if chunk.is_none() && self.missing.any() {
-            return Err(self.fault().ended("ended the request"));
+        self.last_read_at = Some(clock::monotonic());
+        self.remaining.consume(chunk.as_ref().map_or(0, Bytes::len));
+        if chunk.is_none() && self.remaining.has_remaining() {
+            return Err(self.failure_builder().aborted("ended the request"));
         }
         Ok(chunk)
     }
 
-    pub(super) fn allow(&mut self, bytes: u64) {
+    pub(super) fn raise_body_limit(&mut self, bytes: u64) {
         if let Some(driver) = &mut self.connection {
-            driver.most = driver.most.saturating_add(bytes);
+            driver.max_rx_bytes = driver.max_rx_bytes.saturating_add(bytes);
         }
     }
 
-    pub(super) fn processing(&self) -> Option<Duration> {
-        let asked = self.asked?;
-        let took = self.answered.map(|at| at.saturating_duration_since(asked));
-        Some(took.unwrap_or_else(|| since(asked)))
+    pub(super) fn processing_time(&self) -> Option<Duration> {
+        let sent_at = self.request_sent_at?;
+        let elapsed = self.headers_received_at.map(|at| at.saturating_duration_since(sent_at));
+        Some(elapsed.unwrap_or_else(|| elapsed_since(sent_at)))
     }
 
-    pub(super) fn transfer(&self, over: bool) -> Option<Duration> {
-        let answered = self.answered?;
-        let last = if over { self.last } else { None };
-        Some(last.map_or_else(|| since(answered), |at| at.saturating_duration_since(answered)))
+    pub(super) fn transfer_time(&self, is_complete: bool) -> Option<Duration> {
+        let start = self.headers_received_at?;
+        let end = if is_complete { self.last_read_at } else { None };
+        Some(end.map_or_else(|| elapsed_since(start), |at| at.saturating_duration_since(start)))
     }
 
-    pub(super) fn fault(&self) -> Fault<'_> {
-        let progress = if self.answer.is_some() { Progress::Body } else { Progress::Asked };
-        Fault { shown: &self.target.shown, version: "HTTP/3", progress }
+    pub(super) fn failure_builder(&self) -> FailureBuilder<'_> {
+        let progress = if self.response.is_some() { ResponseProgress::ReadingBody } else { ResponseProgress::RequestSent };
+        FailureBuilder { display_name: &self.target.display_name, version: "HTTP/3", progress }
     }
 
-    fn judge(&self, broken: &Broken) -> Failure {
-        let fault = self.fault();
-        match broken {
-            Broken::Endless if self.answer.is_some() => fault.endless_body(),
-            Broken::Endless | Broken::Stream(StreamError::HeaderTooBig { .. }) => {
-                fault.headers_too_large()
+    fn classify_error(&self, error: &RequestError) -> Failure {
+        let failures = self.failure_builder();
+        match error {
+            RequestError::ResponseTooLarge if self.response.is_some() => failures.body_too_large(),
+            RequestError::ResponseTooLarge | RequestError::Stream(StreamError::HeaderTooBig { .. }) => {
+                failures.headers_too_large()
             }
-            Broken::Stream(StreamError::RemoteTerminate { code, .. }) => {
-                ended(fault, *code, "ended the request")
+            RequestError::Stream(StreamError::RemoteTerminate { code, .. }) => {
+                classify_error_code(failures, *code, "ended the request")
             }
-            Broken::Stream(_) | Broken::Connection => self.lost(fault),
+            RequestError::Stream(_) | RequestError::Connection => self.classify_close_reason(failures),
         }
     }
 
     /// Builds a failure from the connection's close reason, which is more informative than the
     /// request's error.
-    fn lost(&self, fault: Fault<'_>) -> Failure {
+    fn classify_close_reason(&self, failures: FailureBuilder<'_>) -> Failure {
         use quinn::ConnectionError as Lost;
         match self.quic.close_reason() {
             Some(Lost::ApplicationClosed(close)) => {
-                ended(fault, Code::from(close.error_code.into_inner()), "closed the connection")
+                classify_error_code(failures, Code::from(close.error_code.into_inner()), "closed the connection")
             }
-            Some(Lost::TimedOut) => fault.silent(),
+            Some(Lost::TimedOut) => failures.timed_out(),
             Some(Lost::ConnectionClosed(close)) => {
-                let refusal = judge_close(fault.shown, u64::from(close.error_code));
-                refusal.unwrap_or_else(|| fault.ended("closed the connection"))
+                let rejection = classify_quic_close(failures.display_name, u64::from(close.error_code));
+                rejection.unwrap_or_else(|| failures.aborted("closed the connection"))
             }
-            Some(Lost::Reset) => fault.ended("closed the connection"),
+            Some(Lost::Reset) => failures.aborted("closed the connection"),
             // The agent closed the connection because of an error.
-            _ => fault.malformed(),
+            _ => failures.malformed(),
         }
     }
 }
 
-fn ended(fault: Fault<'_>, code: Code, how: &str) -> Failure {
+fn classify_error_code(failures: FailureBuilder<'_>, code: Code, action: &str) -> Failure {
     if code == Code::H3_VERSION_FALLBACK {
-        fault.version("wants HTTP/1.1 for this request")
+        failures.version_mismatch("wants HTTP/1.1 for this request")
     } else {
-        fault.ended(&format!("{how} ({code})"))
+        failures.aborted(&format!("{action} ({code})"))
     }
 }
 
 /// Reads the final response's headers, skipping interim (1xx) responses. The connection's byte
 /// limit bounds the loop.
-async fn final_head(answer: &mut Answer) -> Result<Parts, Broken> {
+async fn read_final_headers(stream: &mut ResponseStream) -> Result<Parts, RequestError> {
     loop {
-        let head = answer.recv_response().await.map_err(Broken::Stream)?;
+        let head = stream.recv_response().await.map_err(RequestError::Stream)?;
         if !head.status().is_informational() {
             return Ok(head.into_parts().0);
         }

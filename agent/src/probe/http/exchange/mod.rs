@@ -13,10 +13,10 @@ mod http1;
 mod http2;
 mod http3;
 
-use super::decode::Intake;
+use super::decode::BodyDecoder;
 use super::stream::Stream;
 use super::target::Target;
-use crate::probe::budget::Share;
+use crate::probe::budget::Reservation;
 use crate::probe::deadline::Deadline;
 use crate::probe::failure::Failure;
 use crate::probe::limits;
@@ -24,7 +24,7 @@ use ::http::header::CONTENT_LENGTH;
 use ::http::response::Parts;
 use ::http::{HeaderMap, Method, Request, StatusCode, Version};
 use bytes::Bytes;
-use fault::Fault;
+use fault::FailureBuilder;
 use hyperverge_agent_core::judge::BodyReader;
 use hyperverge_protocol::limits::MAX_SAMPLE_BYTES;
 use std::time::Duration;
@@ -40,7 +40,7 @@ pub(super) enum Exchange<'a> {
 impl<'a> Exchange<'a> {
     /// Creates an HTTP/1.1 exchange over `stream`.
     pub(super) fn http1(stream: Stream, target: &'a Target) -> Self {
-        Self::Http1(http1::Exchange::new(stream, &target.shown))
+        Self::Http1(http1::Exchange::new(stream, &target.display_name))
     }
 
     /// Creates an HTTP/2 exchange over `stream`.
@@ -67,23 +67,23 @@ impl<'a> Exchange<'a> {
     }
 
     /// Raises the limit on the data received after the headers by `bytes`.
-    pub(super) fn allow(&mut self, bytes: u64) {
+    pub(super) fn raise_body_limit(&mut self, bytes: u64) {
         match self {
-            Self::Http1(exchange) => exchange.allow(bytes),
-            Self::Http2(exchange) => exchange.allow(bytes),
-            Self::Http3(exchange) => exchange.allow(bytes),
+            Self::Http1(exchange) => exchange.raise_body_limit(bytes),
+            Self::Http2(exchange) => exchange.raise_body_limit(bytes),
+            Self::Http3(exchange) => exchange.raise_body_limit(bytes),
         }
     }
 
     /// Returns the next chunk of the body, or `None` at the end of the body.
-    pub(super) async fn chunk(
+    pub(super) async fn next_chunk(
         &mut self,
         deadline: &mut Deadline<'_>,
     ) -> Result<Option<Bytes>, Failure> {
         match self {
-            Self::Http1(exchange) => exchange.chunk(deadline).await,
-            Self::Http2(exchange) => exchange.chunk(deadline).await,
-            Self::Http3(exchange) => exchange.chunk(deadline).await,
+            Self::Http1(exchange) => exchange.next_chunk(deadline).await,
+            Self::Http2(exchange) => exchange.next_chunk(deadline).await,
+            Self::Http3(exchange) => exchange.next_chunk(deadline).await,
         }
     }
 
@@ -100,92 +100,92 @@ impl<'a> Exchange<'a> {
 
     /// Feeds the body to `decoder` until it ends, reaches the size limit or exhausts the shared
     /// memory budget.
-    pub(super) async fn read(
+    pub(super) async fn read_body(
         &mut self,
-        intake: &mut Intake<'_>,
-        share: &mut Share<'_>,
+        decoder: &mut BodyDecoder<'_>,
+        reservation: &mut Reservation<'_>,
         deadline: &mut Deadline<'_>,
     ) -> Result<(), Failure> {
-        while let Some(chunk) = self.chunk(deadline).await? {
-            let more = intake.take(&chunk).map_err(|_| self.undecodable())?;
-            share.cover(intake.memory())?;
-            if !more {
+        while let Some(chunk) = self.next_chunk(deadline).await? {
+            let within_limit = decoder.feed(&chunk).map_err(|_| self.decode_failure())?;
+            reservation.grow_to(decoder.memory_usage())?;
+            if !within_limit {
                 return Ok(());
             }
         }
-        intake.finish().map_err(|_| self.undecodable())
+        decoder.finish().map_err(|_| self.decode_failure())
     }
 
     /// Waits briefly for the start of the body of a response that has already failed the check.
-    pub(super) async fn sample(
+    pub(super) async fn read_sample(
         &mut self,
         headers: &HeaderMap,
-        share: &mut Share<'_>,
+        reservation: &mut Reservation<'_>,
         deadline: &mut Deadline<'_>,
     ) -> Vec<u8> {
-        let mut intake = Intake::new(headers, BodyReader::sample_only(), MAX_SAMPLE_BYTES);
-        let read = self.read(&mut intake, share, deadline);
+        let mut decoder = BodyDecoder::new(headers, BodyReader::sample_only(), MAX_SAMPLE_BYTES);
+        let read = self.read_body(&mut decoder, reservation, deadline);
         // Use whatever has been received, even if the read fails or times out.
-        drop(tokio::time::timeout(limits::SAMPLE_PATIENCE, read).await);
-        intake.into_reader().into_sample()
+        drop(tokio::time::timeout(limits::SAMPLE_READ_TIMEOUT, read).await);
+        decoder.into_reader().into_sample()
     }
 
     /// Returns the time the target took to start responding, or `None` if no request was sent.
-    pub(super) fn processing(&self) -> Option<Duration> {
+    pub(super) fn processing_time(&self) -> Option<Duration> {
         match self {
-            Self::Http1(exchange) => exchange.processing(),
-            Self::Http2(exchange) => exchange.processing(),
-            Self::Http3(exchange) => exchange.processing(),
+            Self::Http1(exchange) => exchange.processing_time(),
+            Self::Http2(exchange) => exchange.processing_time(),
+            Self::Http3(exchange) => exchange.processing_time(),
         }
     }
 
     /// Returns the response's total transfer time if `is_complete`, or otherwise the time elapsed
     /// so far.
-    pub(super) fn transfer(&self, over: bool) -> Option<Duration> {
+    pub(super) fn transfer_time(&self, is_complete: bool) -> Option<Duration> {
         match self {
-            Self::Http1(exchange) => exchange.transfer(over),
-            Self::Http2(exchange) => exchange.transfer(over),
-            Self::Http3(exchange) => exchange.transfer(over),
+            Self::Http1(exchange) => exchange.transfer_time(is_complete),
+            Self::Http2(exchange) => exchange.transfer_time(is_complete),
+            Self::Http3(exchange) => exchange.transfer_time(is_complete),
         }
     }
 
     /// Returns the failure for a body that doesn't match its `Content-Encoding`.
-    pub(super) fn undecodable(&self) -> Failure {
-        self.fault().encoding()
+    pub(super) fn decode_failure(&self) -> Failure {
+        self.failure_builder().invalid_encoding()
     }
 
-    fn fault(&self) -> Fault<'_> {
+    fn failure_builder(&self) -> FailureBuilder<'_> {
         match self {
-            Self::Http1(exchange) => exchange.fault(),
-            Self::Http2(exchange) => exchange.fault(),
-            Self::Http3(exchange) => exchange.fault(),
+            Self::Http1(exchange) => exchange.failure_builder(),
+            Self::Http2(exchange) => exchange.failure_builder(),
+            Self::Http3(exchange) => exchange.failure_builder(),
         }
     }
 }
 
 /// Number of body bytes still expected according to `Content-Length`, if known.
 #[derive(Debug, Default)]
-struct Missing(Option<u64>);
+struct RemainingBytes(Option<u64>);
 
-impl Missing {
+impl RemainingBytes {
     /// Reads the expected body length from the response to a `method` request.
-    fn announced(method: &Method, head: &Parts) -> Self {
-        let bodiless = method == Method::HEAD || head.status == StatusCode::NOT_MODIFIED;
+    fn from_headers(method: &Method, head: &Parts) -> Self {
+        let has_no_body = method == Method::HEAD || head.status == StatusCode::NOT_MODIFIED;
         let length = head.headers.get(CONTENT_LENGTH).and_then(|value| value.to_str().ok());
-        Self(length.filter(|_| !bodiless).and_then(|length| length.parse().ok()))
+        Self(length.filter(|_| !has_no_body).and_then(|length| length.parse().ok()))
     }
 
-    fn take(&mut self, bytes: usize) {
-        self.0 = self.0.map(|missing| missing.saturating_sub(bytes as u64));
+    fn consume(&mut self, bytes: usize) {
+        self.0 = self.0.map(|remaining| remaining.saturating_sub(bytes as u64));
     }
 
-    fn any(&self) -> bool {
-        self.0.is_some_and(|missing| missing > 0)
+    fn has_remaining(&self) -> bool {
+        self.0.is_some_and(|remaining| remaining > 0)
     }
 }
 
 /// Returns the response's HTTP version as a string, such as `1.1`.
-pub(super) fn version(head: &Parts) -> &'static str {
+pub(super) fn version_str(head: &Parts) -> &'static str {
     match head.version {
         Version::HTTP_10 => "1.0",
         Version::HTTP_2 => "2",

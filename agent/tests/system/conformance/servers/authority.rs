@@ -7,11 +7,11 @@ use rcgen::{
 use std::path::Path;
 
 /// A test CA whose root certificate can be added to a probe's trust store.
-pub(crate) struct Authority {
+pub(crate) struct TestCa {
     issuer: CertifiedIssuer<'static, KeyPair>,
 }
 
-impl Authority {
+impl TestCa {
     /// Generates a new root CA.
     pub(crate) fn new() -> Self {
         let mut params = CertificateParams::default();
@@ -41,6 +41,6 @@ impl Authority {
 }
 
 /// Returns the public root CAs plus the certificates in `pem`.
-pub(crate) fn trusted(pem: &[u8]) -> Roots {
+pub(crate) fn roots_with_pem(pem: &[u8]) -> Roots {
     Roots::default().with_pem(pem).expect("certificates")
 }

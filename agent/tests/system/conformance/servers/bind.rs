@@ -1,7 +1,7 @@
 //! Runs BIND (package `bind9`) as an authoritative server for every record type, over UDP, TCP, TLS
 //! and HTTPS.
 
-use super::{Authority, Daemon, reserved_port};
+use super::{TestCa, Daemon, reserved_port};
 use std::net::SocketAddr;
 use tempfile::TempDir;
 
@@ -32,14 +32,14 @@ child   IN NS ns1.child
 ns1.child IN A 192.0.2.54
 "#;
 
-const REVERSE: &str = r#"$TTL 300
+const REVERSE_ZONE: &str = r#"$TTL 300
 @       IN SOA ns1.example.test. hostmaster.example.test. 1 7200 900 1209600 60
         IN NS ns1.example.test.
 1       IN PTR www.example.test.
 "#;
 
 /// Number of TXT records for `big.example.test`, which is too many to fit in a UDP response.
-pub(crate) const BIG_TEXTS: usize = 40;
+pub(crate) const BIG_TXT_RECORD_COUNT: usize = 40;
 
 /// A running BIND server.
 pub(crate) struct Bind {
@@ -52,14 +52,14 @@ pub(crate) struct Bind {
 impl Bind {
     /// Starts a server for `example.test` and `2.0.192.in-addr.arpa`. The zone `broken.test` has no
     /// zone file, and all other queries are refused.
-    pub(crate) fn start(authority: &Authority) -> Self {
+    pub(crate) fn start(ca: &TestCa) -> Self {
         let dir = TempDir::new().expect("a folder");
-        authority.issue_into(dir.path(), &[BIND_NAME, "127.0.0.1"]);
+        ca.issue_into(dir.path(), &[BIND_NAME, "127.0.0.1"]);
         let [plain, tls, https] =
             [(); 3].map(|()| SocketAddr::from(([127, 0, 0, 1], reserved_port())));
 
         let mut zone = ZONE.to_owned();
-        for number in 0..BIG_TEXTS {
+        for number in 0..BIG_TXT_RECORD_COUNT {
             zone += &format!("big IN TXT \"{number:03} {}\"\n", "x".repeat(200));
         }
         let config = format!(
@@ -88,7 +88,7 @@ impl Bind {
         for (file, text) in [("named.conf", &config), ("zone", &zone)] {
             std::fs::write(dir.path().join(file), text).expect(file);
         }
-        std::fs::write(dir.path().join("reverse"), REVERSE).expect("reverse");
+        std::fs::write(dir.path().join("reverse"), REVERSE_ZONE).expect("reverse");
         let args = ["-g", "-n", "1", "-c", "named.conf"];
         let daemon = Daemon::start("named", &args, dir, &[plain, tls, https]);
         Self { plain, tls, https, daemon }

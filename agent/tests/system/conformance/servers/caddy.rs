@@ -6,7 +6,7 @@ use tempfile::TempDir;
 
 /// Starts Caddy with the given Caddyfile `sites`, which can refer to certificates in `dir` by file
 /// name.
-pub(crate) fn caddy(dir: TempDir, sites: &str, ready: &[SocketAddr]) -> Daemon {
+pub(crate) fn start_caddy(dir: TempDir, sites: &str, listen_addrs: &[SocketAddr]) -> Daemon {
     let config = format!(
         "{{
             admin off
@@ -19,5 +19,5 @@ pub(crate) fn caddy(dir: TempDir, sites: &str, ready: &[SocketAddr]) -> Daemon {
         "
     );
     std::fs::write(dir.path().join("Caddyfile"), config).expect("Caddyfile");
-    Daemon::start("caddy", &["run", "--config", "Caddyfile", "--adapter", "caddyfile"], dir, ready)
+    Daemon::start("caddy", &["run", "--config", "Caddyfile", "--adapter", "caddyfile"], dir, listen_addrs)
 }

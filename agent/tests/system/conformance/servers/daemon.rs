@@ -9,8 +9,8 @@ use std::sync::Mutex;
 use std::time::{Duration, Instant};
 use tempfile::TempDir;
 
-const START_WITHIN: Duration = Duration::from_secs(30);
-const LOOK_EVERY: Duration = Duration::from_millis(20);
+const STARTUP_TIMEOUT: Duration = Duration::from_secs(30);
+const POLL_INTERVAL: Duration = Duration::from_millis(20);
 
 /// A server process and its directory. Dropping it kills the process and removes the directory.
 pub(crate) struct Daemon {
@@ -21,7 +21,7 @@ pub(crate) struct Daemon {
 impl Daemon {
     /// Starts `program` in `dir` and waits until every address in `listen_addrs` accepts
     /// connections. The process must stay in the foreground.
-    pub(crate) fn start(program: &str, args: &[&str], dir: TempDir, ready: &[SocketAddr]) -> Self {
+    pub(crate) fn start(program: &str, args: &[&str], dir: TempDir, listen_addrs: &[SocketAddr]) -> Self {
         let log = dir.path().join("output.log");
         let output = File::create(&log).expect("a log");
         let child = Command::new(program)
@@ -38,27 +38,27 @@ impl Daemon {
             });
 
         let mut daemon = Self { child, _dir: dir };
-        daemon.wait(program, &log, ready);
+        daemon.wait_until_listening(program, &log, listen_addrs);
         daemon
     }
 
     /// Suspends the process with SIGSTOP, so that its sockets stay open but it stops responding.
     pub(crate) fn freeze(&self) {
-        let id = i32::try_from(self.child.id()).expect("a process id");
-        let id = rustix::process::Pid::from_raw(id).expect("a process id");
-        rustix::process::kill_process(id, rustix::process::Signal::STOP).expect("stopped");
+        let pid = i32::try_from(self.child.id()).expect("a process id");
+        let pid = rustix::process::Pid::from_raw(pid).expect("a process id");
+        rustix::process::kill_process(pid, rustix::process::Signal::STOP).expect("stopped");
     }
 
     #[expect(clippy::disallowed_methods, reason = "a process of somebody else's gives no sign")]
-    fn wait(&mut self, program: &str, log: &Path, ready: &[SocketAddr]) {
-        let began = Instant::now();
-        for address in ready {
+    fn wait_until_listening(&mut self, program: &str, log: &Path, listen_addrs: &[SocketAddr]) {
+        let started_at = Instant::now();
+        for address in listen_addrs {
             while TcpStream::connect(address).is_err() {
-                let ended = self.child.try_wait().expect("its state");
-                let says = || std::fs::read_to_string(log).unwrap_or_default();
-                assert!(ended.is_none(), "{program} ended: {ended:?}\n{}", says());
-                assert!(began.elapsed() < START_WITHIN, "{program} does not listen\n{}", says());
-                std::thread::sleep(LOOK_EVERY);
+                let exit_status = self.child.try_wait().expect("its state");
+                let read_log = || std::fs::read_to_string(log).unwrap_or_default();
+                assert!(exit_status.is_none(), "{program} ended: {exit_status:?}\n{}", read_log());
+                assert!(started_at.elapsed() < STARTUP_TIMEOUT, "{program} does not listen\n{}", read_log());
+                std::thread::sleep(POLL_INTERVAL);
             }
         }
     }

@@ -1,7 +1,7 @@
 //! Runs dnsdist (package `dnsdist`) as a load balancer over UDP, TCP, TLS and HTTPS, with rules
 //! that make it misbehave.
 
-use super::{Authority, Daemon, reserved_port};
+use super::{TestCa, Daemon, reserved_port};
 use std::net::SocketAddr;
 use tempfile::TempDir;
 
@@ -23,9 +23,9 @@ impl Dnsdist {
     /// - `nxdomain.test`, `servfail.test`, `refused.test` and `notimp.test` return that code.
     /// - `spoof.test` returns `192.0.2.66`.
     /// - `cut.test` returns a truncated response over UDP.
-    pub(crate) fn start(authority: &Authority, behind: SocketAddr) -> Self {
+    pub(crate) fn start(ca: &TestCa, upstream: SocketAddr) -> Self {
         let dir = TempDir::new().expect("a folder");
-        authority.issue_into(dir.path(), &[DNSDIST_NAME]);
+        ca.issue_into(dir.path(), &[DNSDIST_NAME]);
         let [plain, tls, https] =
             [(); 3].map(|()| SocketAddr::from(([127, 0, 0, 1], reserved_port())));
         let config = format!(
@@ -34,7 +34,7 @@ addTLSLocal("{tls}", "cert.pem", "key.pem")
 addDOHLocal("{https}", "cert.pem", "key.pem", "/dns-query")
 setACL({{"127.0.0.0/8"}})
 setSecurityPollSuffix("")
-newServer({{address = "{behind}"}}):setUp()
+newServer({{address = "{upstream}"}}):setUp()
 addAction("drop.test", DropAction())
 addAction("nxdomain.test", RCodeAction(DNSRCode.NXDOMAIN))
 addAction("servfail.test", RCodeAction(DNSRCode.SERVFAIL))

@@ -1,6 +1,6 @@
 //! Runs the DNS over QUIC server in `doq.py`, which uses aioquic from PyPI.
 
-use super::{Authority, Daemon, reserved_port};
+use super::{TestCa, Daemon, reserved_port};
 use std::net::SocketAddr;
 use tempfile::TempDir;
 
@@ -8,17 +8,17 @@ use tempfile::TempDir;
 pub(crate) const DOQ_NAME: &str = "quic.test";
 
 /// A running DNS over QUIC server.
-pub(crate) struct Doq {
+pub(crate) struct DoqServer {
     pub(crate) address: SocketAddr,
     _daemon: Daemon,
 }
 
-impl Doq {
-    pub(crate) fn start(authority: &Authority) -> Self {
+impl DoqServer {
+    pub(crate) fn start(ca: &TestCa) -> Self {
         let python = std::env::var("HYPERVERGE_TEST_PYTHON")
             .expect("HYPERVERGE_TEST_PYTHON: run this by scripts/test-environment");
         let dir = TempDir::new().expect("a folder");
-        authority.issue_into(dir.path(), &[DOQ_NAME]);
+        ca.issue_into(dir.path(), &[DOQ_NAME]);
         let address = SocketAddr::from(([127, 0, 0, 1], reserved_port()));
         let port = address.port().to_string();
         std::fs::write(dir.path().join("doq.py"), include_str!("doq.py")).expect("doq.py");

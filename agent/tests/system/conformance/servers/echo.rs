@@ -9,39 +9,39 @@ use std::sync::{Arc, Mutex};
 use std::time::{Duration, Instant};
 
 /// A scripted reply to an echo request.
-pub(crate) struct Answer {
-    pub(crate) after: Duration,
+pub(crate) struct EchoReply {
+    pub(crate) delay: Duration,
     pub(crate) from: Ipv4Addr,
     pub(crate) message: Vec<u8>,
 }
 
-impl Answer {
+impl EchoReply {
     /// Builds the reply that the kernel would send for `request`.
-    pub(crate) fn to(request: &[u8]) -> Self {
+    pub(crate) fn for_request(request: &[u8]) -> Self {
         let mut message = request.to_vec();
         message[0] = 0;
-        Self { after: Duration::ZERO, from: Ipv4Addr::LOCALHOST, message }
+        Self { delay: Duration::ZERO, from: Ipv4Addr::LOCALHOST, message }
     }
 }
 
 /// The time at which each reply was sent.
-pub(crate) type Log = Arc<Mutex<Vec<Instant>>>;
+pub(crate) type ReplyLog = Arc<Mutex<Vec<Instant>>>;
 
 /// Replies to echo requests for 127.0.0.1 until the process exits. `script` receives each request's
 /// index and bytes.
-pub(crate) fn answering<F>(script: F) -> Log
+pub(crate) fn spawn_responder<F>(script: F) -> ReplyLog
 where
-    F: Fn(usize, &[u8]) -> Vec<Answer> + Send + 'static,
+    F: Fn(usize, &[u8]) -> Vec<EchoReply> + Send + 'static,
 {
-    let open = || Socket::new(Domain::IPV4, Type::RAW, Some(Protocol::ICMPV4)).expect("a socket");
-    let mut requests = open();
-    let log = Log::default();
-    let noted = Arc::clone(&log);
+    let open_socket = || Socket::new(Domain::IPV4, Type::RAW, Some(Protocol::ICMPV4)).expect("a socket");
+    let mut receiver = open_socket();
+    let log = ReplyLog::default();
+    let thread_log = Arc::clone(&log);
 
     std::thread::spawn(move || {
-        let mut number = 0;
+        let mut index = 0;
         let mut buffer = [0; 4096];
-        while let Ok(length) = requests.read(&mut buffer) {
+        while let Ok(length) = receiver.read(&mut buffer) {
             let packet = &buffer[..length];
             let from = Ipv4Addr::from(*packet[12..].first_chunk::<4>().expect("a source"));
             let message = &packet[usize::from(packet[0] & 15) * 4..];
@@ -49,27 +49,27 @@ where
                 continue;
             }
 
-            let seen = clock::monotonic();
-            for answer in script(number, message) {
-                while let Some(left) = answer.after.checked_sub(clock::monotonic() - seen) {
-                    std::thread::park_timeout(left.max(Duration::from_micros(1)));
+            let received_at = clock::monotonic();
+            for reply in script(index, message) {
+                while let Some(remaining) = reply.delay.checked_sub(clock::monotonic() - received_at) {
+                    std::thread::park_timeout(remaining.max(Duration::from_micros(1)));
                 }
                 let address = |ip| SockAddr::from(SocketAddr::new(IpAddr::V4(ip), 0));
-                let socket = open();
-                socket.bind(&address(answer.from)).expect("a loopback address");
-                let mut message = answer.message;
-                seal(&mut message);
+                let socket = open_socket();
+                socket.bind(&address(reply.from)).expect("a loopback address");
+                let mut message = reply.message;
+                write_checksum(&mut message);
                 socket.send_to(&message, &address(from)).expect("sent");
-                noted.lock().expect("the log").push(clock::monotonic());
+                thread_log.lock().expect("the log").push(clock::monotonic());
             }
-            number += 1;
+            index += 1;
         }
     });
     log
 }
 
 /// Writes the checksum (RFC 1071).
-fn seal(message: &mut [u8]) {
+fn write_checksum(message: &mut [u8]) {
     message[2..4].fill(0);
     let word = |pair: &[u8]| u32::from(pair[0]) << 8 | u32::from(pair.get(1).copied().unwrap_or(0));
     let mut sum: u32 = message.chunks(2).map(word).sum();

@@ -4,8 +4,8 @@
 //! The servers run as the current user. Only Postfix needs root, and PostgreSQL refuses to run as
 //! root.
 
-use super::{Authority, Daemon, reserved_port};
-use crate::conformance::http_site::NAME;
+use super::{TestCa, Daemon, reserved_port};
+use crate::conformance::http_site::SITE_HOST;
 use std::net::SocketAddr;
 use std::path::PathBuf;
 use std::process::Command;
@@ -14,7 +14,7 @@ use tempfile::TempDir;
 pub(crate) const USER: &str = "monitor";
 pub(crate) const PASSWORD: &str = "s3cret-pass";
 
-fn at(port: u16) -> SocketAddr {
+fn loopback_addr(port: u16) -> SocketAddr {
     SocketAddr::from(([127, 0, 0, 1], port))
 }
 
@@ -23,14 +23,14 @@ fn is_root() -> bool {
 }
 
 /// Returns the current user's name (`-un`) or group name (`-gn`).
-fn caller(option: &str) -> String {
+fn current_identity(option: &str) -> String {
     run(Command::new("id").arg(option))
 }
 
 /// Creates a directory that contains a certificate and is accessible to unprivileged servers.
-fn folder(authority: &Authority) -> TempDir {
+fn create_server_dir(ca: &TestCa) -> TempDir {
     let dir = tempfile::tempdir().expect("a folder");
-    authority.issue_into(dir.path(), &[NAME]);
+    ca.issue_into(dir.path(), &[SITE_HOST]);
     run(Command::new("chmod").arg("755").arg(dir.path()));
     dir
 }
@@ -40,14 +40,14 @@ fn run(command: &mut Command) -> String {
     let output = command.output().unwrap_or_else(|error| {
         panic!("{command:?} cannot be started ({error}); run scripts/set-up servers")
     });
-    let says = String::from_utf8_lossy(&output.stderr);
-    assert!(output.status.success(), "{command:?}: {says}");
+    let stderr = String::from_utf8_lossy(&output.stderr);
+    assert!(output.status.success(), "{command:?}: {stderr}");
     String::from_utf8_lossy(&output.stdout).trim().to_owned()
 }
 
 /// Starts Dovecot and returns its IMAP, IMAPS and SASL authentication ports.
-pub(crate) fn dovecot(authority: &Authority) -> (Daemon, [u16; 3]) {
-    let (dir, ports) = (folder(authority), [reserved_port(), reserved_port(), reserved_port()]);
+pub(crate) fn start_dovecot(ca: &TestCa) -> (Daemon, [u16; 3]) {
+    let (dir, ports) = (create_server_dir(ca), [reserved_port(), reserved_port(), reserved_port()]);
     let root = dir.path().display().to_string();
     let home = dir.path().join("home");
     std::fs::create_dir(&home).expect("a home");
@@ -56,7 +56,7 @@ pub(crate) fn dovecot(authority: &Authority) -> (Daemon, [u16; 3]) {
     let [plain, tls, auth] = ports;
     let (user, group) = match is_root() {
         true => ("nobody".to_owned(), "nogroup".to_owned()),
-        false => (caller("-un"), caller("-gn")),
+        false => (current_identity("-un"), current_identity("-gn")),
     };
     let versioned = versioned_dovecot_settings(&root, &user, &group);
     let config = format!(
@@ -73,7 +73,7 @@ pub(crate) fn dovecot(authority: &Authority) -> (Daemon, [u16; 3]) {
 
     std::fs::write(dir.path().join("dovecot.conf"), config).expect("a configuration");
     let args = ["-F", "-c", &format!("{root}/dovecot.conf")];
-    (Daemon::start("dovecot", &args, dir, &ports.map(at)), ports)
+    (Daemon::start("dovecot", &args, dir, &ports.map(loopback_addr)), ports)
 }
 
 /// The settings that differ between Dovecot 2.3 and 2.4. They must come first in the file, because
@@ -100,70 +100,70 @@ fn versioned_dovecot_settings(root: &str, user: &str, group: &str) -> String {
 /// A Postfix server that authenticates users through Dovecot. It is stopped when dropped.
 pub(crate) struct Postfix {
     pub(crate) port: u16,
-    config: String,
+    config_dir: String,
     _daemon: Daemon,
 }
 
 impl Postfix {
-    pub(crate) fn start(authority: &Authority, auth: u16) -> Self {
-        let (dir, port) = (folder(authority), reserved_port());
+    pub(crate) fn start(ca: &TestCa, auth_port: u16) -> Self {
+        let (dir, port) = (create_server_dir(ca), reserved_port());
         let root = dir.path().display().to_string();
         for name in ["etc", "spool", "lib"] {
             std::fs::create_dir(dir.path().join(name)).expect("a folder");
         }
         run(Command::new("chown").arg("postfix").arg(dir.path().join("lib")));
 
-        let main = format!(
+        let main_cf = format!(
             "compatibility_level = 3.6\nqueue_directory = {root}/spool\ndata_directory = {root}/lib\n\
-            myhostname = {NAME}\ninet_interfaces = 127.0.0.1\ninet_protocols = ipv4\n\
+            myhostname = {SITE_HOST}\ninet_interfaces = 127.0.0.1\ninet_protocols = ipv4\n\
             maillog_file = {root}/mail.log\nmaillog_file_prefixes = {root}\n\
             smtpd_tls_cert_file = {root}/cert.pem\nsmtpd_tls_key_file = {root}/key.pem\n\
             smtpd_tls_security_level = may\nsmtpd_tls_auth_only = yes\nsmtpd_sasl_auth_enable = yes\n\
-            smtpd_sasl_type = dovecot\nsmtpd_sasl_path = inet:127.0.0.1:{auth}\nalias_maps =\n\
+            smtpd_sasl_type = dovecot\nsmtpd_sasl_path = inet:127.0.0.1:{auth_port}\nalias_maps =\n\
             smtpd_error_sleep_time = 0\n"
         );
-        let master = format!(
+        let master_cf = format!(
             "127.0.0.1:{port} inet n - n - - smtpd\npostlog unix-dgram n - n - 1 postlogd\n\
             anvil unix - - n - 1 anvil\nrewrite unix - - n - - trivial-rewrite\n\
             tlsmgr unix - - n 1000? 1 tlsmgr\nproxymap unix - - n - - proxymap\n"
         );
-        std::fs::write(dir.path().join("etc/main.cf"), main).expect("a configuration");
-        std::fs::write(dir.path().join("etc/master.cf"), master).expect("a configuration");
+        std::fs::write(dir.path().join("etc/main.cf"), main_cf).expect("a configuration");
+        std::fs::write(dir.path().join("etc/master.cf"), master_cf).expect("a configuration");
 
-        let config = format!("{root}/etc");
-        let args = ["-c", &config, "start-fg"];
-        let daemon = Daemon::start("postfix", &args, dir, &[at(port)]);
-        Self { port, config, _daemon: daemon }
+        let config_dir = format!("{root}/etc");
+        let args = ["-c", &config_dir, "start-fg"];
+        let daemon = Daemon::start("postfix", &args, dir, &[loopback_addr(port)]);
+        Self { port, config_dir, _daemon: daemon }
     }
 }
 
 impl Drop for Postfix {
     fn drop(&mut self) {
         // Use `postfix stop`, because killing the parent process would leave its children running.
-        drop(Command::new("/usr/sbin/postfix").args(["-c", &self.config, "stop"]).output());
+        drop(Command::new("/usr/sbin/postfix").args(["-c", &self.config_dir, "stop"]).output());
     }
 }
 
 /// Starts OpenSSH with a single key exchange algorithm, and returns its port and host key
 /// fingerprints. `key_types` are arguments to `ssh-keygen -t`.
-pub(crate) fn sshd(kinds: &[&str], exchange: &str) -> (Daemon, u16, Vec<String>) {
+pub(crate) fn start_sshd(key_types: &[&str], kex_algorithm: &str) -> (Daemon, u16, Vec<String>) {
     let (dir, port) = (tempfile::tempdir().expect("a folder"), reserved_port());
     let mut options = vec![
         format!("ListenAddress=127.0.0.1:{port}"),
-        format!("KexAlgorithms={exchange}"),
+        format!("KexAlgorithms={kex_algorithm}"),
         "PidFile=none".to_owned(),
     ];
 
     let mut fingerprints = Vec::new();
-    for kind in kinds {
+    for key_type in key_types {
         let key = dir.path().join(fingerprints.len().to_string());
         run(Command::new("ssh-keygen")
             .args(["-q", "-N", "", "-t"])
-            .args(kind.split(' '))
+            .args(key_type.split(' '))
             .arg("-f")
             .arg(&key));
-        let shown = run(Command::new("ssh-keygen").arg("-lf").arg(&key));
-        fingerprints.push(shown.split_whitespace().nth(1).expect("a fingerprint").to_owned());
+        let output = run(Command::new("ssh-keygen").arg("-lf").arg(&key));
+        fingerprints.push(output.split_whitespace().nth(1).expect("a fingerprint").to_owned());
         options.push(format!("HostKey={}", key.display()));
     }
 
@@ -172,14 +172,14 @@ pub(crate) fn sshd(kinds: &[&str], exchange: &str) -> (Daemon, u16, Vec<String>)
     }
     let mut args = vec!["-D", "-e", "-f", "/dev/null"];
     args.extend(options.iter().flat_map(|option| ["-o", option]));
-    (Daemon::start("/usr/sbin/sshd", &args, dir, &[at(port)]), port, fingerprints)
+    (Daemon::start("/usr/sbin/sshd", &args, dir, &[loopback_addr(port)]), port, fingerprints)
 }
 
 /// Starts MariaDB with a user that can read the `shop` database.
-pub(crate) fn mariadb(authority: &Authority) -> (Daemon, u16) {
-    let (dir, port) = (folder(authority), reserved_port());
+pub(crate) fn start_mariadb(ca: &TestCa) -> (Daemon, u16) {
+    let (dir, port) = (create_server_dir(ca), reserved_port());
     let root = dir.path().display().to_string();
-    let user = caller("-un");
+    let user = current_identity("-un");
     run(Command::new("mariadb-install-db").args([
         "--no-defaults",
         "--auth-root-authentication-method=normal",
@@ -188,11 +188,11 @@ pub(crate) fn mariadb(authority: &Authority) -> (Daemon, u16) {
         &format!("--datadir={root}/data"),
     ]));
 
-    let first = format!(
+    let init_sql = format!(
         "CREATE DATABASE shop;\nCREATE USER {USER}@'%' IDENTIFIED BY '{PASSWORD}';\n\
         GRANT SELECT ON shop.* TO {USER}@'%';\n"
     );
-    std::fs::write(dir.path().join("first.sql"), first).expect("its first statements");
+    std::fs::write(dir.path().join("first.sql"), init_sql).expect("its first statements");
 
     let options = [
         format!("--datadir={root}/data"),
@@ -210,12 +210,12 @@ pub(crate) fn mariadb(authority: &Authority) -> (Daemon, u16) {
         "--skip-name-resolve",
     ];
     args.extend(options.iter().map(String::as_str));
-    (Daemon::start("mariadbd", &args, dir, &[at(port)]), port)
+    (Daemon::start("mariadbd", &args, dir, &[loopback_addr(port)]), port)
 }
 
 /// Starts Redis and returns its plaintext and TLS ports.
-pub(crate) fn redis(authority: &Authority) -> (Daemon, [u16; 2]) {
-    let (dir, ports) = (folder(authority), [reserved_port(), reserved_port()]);
+pub(crate) fn start_redis(ca: &TestCa) -> (Daemon, [u16; 2]) {
+    let (dir, ports) = (create_server_dir(ca), [reserved_port(), reserved_port()]);
     let [plain, tls] = ports.map(|port| port.to_string());
     let args = [
         "--bind",
@@ -235,27 +235,27 @@ pub(crate) fn redis(authority: &Authority) -> (Daemon, [u16; 2]) {
         "--save",
         "",
     ];
-    (Daemon::start("redis-server", &args, dir, &ports.map(at)), ports)
+    (Daemon::start("redis-server", &args, dir, &ports.map(loopback_addr)), ports)
 }
 
 /// Starts PostgreSQL as a non-root user, with TLS and the roles [`USER`], `md5`, `plain` and
 /// `unicode`.
-pub(crate) fn postgres(authority: &Authority) -> (Daemon, u16) {
-    let (dir, port) = (folder(authority), reserved_port());
-    let find = concat!(env!("CARGO_MANIFEST_DIR"), "/../scripts/with-postgres");
-    let programs = PathBuf::from(run(Command::new(find).arg("--find")));
+pub(crate) fn start_postgres(ca: &TestCa) -> (Daemon, u16) {
+    let (dir, port) = (create_server_dir(ca), reserved_port());
+    let script = concat!(env!("CARGO_MANIFEST_DIR"), "/../scripts/with-postgres");
+    let bin_dir = PathBuf::from(run(Command::new(script).arg("--find")));
     let data = dir.path().join("data");
     std::fs::write(dir.path().join("password"), PASSWORD).expect("a password");
 
-    let mut ids = Vec::new();
+    let mut setpriv_args = Vec::new();
     if is_root() {
         run(Command::new("chown").arg("-R").arg("postgres").arg(dir.path()));
-        ids.extend(["--reuid=postgres", "--regid=postgres", "--clear-groups"].map(str::to_owned));
+        setpriv_args.extend(["--reuid=postgres", "--regid=postgres", "--clear-groups"].map(str::to_owned));
     }
     run(Command::new("chmod").arg("600").arg(dir.path().join("key.pem")));
 
-    let initdb = programs.join("initdb").display().to_string();
-    let as_owner = |program: &str| [&ids[..], &[program.to_owned()]].concat();
+    let initdb = bin_dir.join("initdb").display().to_string();
+    let as_owner = |program: &str| [&setpriv_args[..], &[program.to_owned()]].concat();
     let options = [
         "--username=monitor",
         "--pwfile=password",
@@ -280,7 +280,7 @@ pub(crate) fn postgres(authority: &Authority) -> (Daemon, u16) {
     );
     std::fs::write(dir.path().join("users.sql"), users).expect("its users");
     let users = std::fs::File::open(dir.path().join("users.sql")).expect("its users");
-    let mut args = as_owner(&programs.join("postgres").display().to_string());
+    let mut args = as_owner(&bin_dir.join("postgres").display().to_string());
     run(Command::new("setpriv")
         .args(&args)
         .args(["--single", "-D"])
@@ -301,20 +301,20 @@ pub(crate) fn postgres(authority: &Authority) -> (Daemon, u16) {
         args.extend(["-c".to_owned(), setting]);
     }
     let args: Vec<&str> = args.iter().map(String::as_str).collect();
-    (Daemon::start("setpriv", &args, dir, &[at(port)]), port)
+    (Daemon::start("setpriv", &args, dir, &[loopback_addr(port)]), port)
 }
 
 /// Starts a server that sends `greeting` on each connection and then hangs. Returns its port.
-pub(crate) fn odd(words: &'static [u8]) -> u16 {
+pub(crate) fn start_hanging_server(greeting: &'static [u8]) -> u16 {
     let listener = std::net::TcpListener::bind("127.0.0.1:0").expect("a free port");
     let port = listener.local_addr().expect("its address").port();
     listener.set_nonblocking(true).expect("for the runtime");
     let listener = tokio::net::TcpListener::from_std(listener).expect("within a runtime");
     tokio::spawn(async move {
-        let mut kept = Vec::new();
+        let mut open_streams = Vec::new();
         while let Ok((mut stream, _)) = listener.accept().await {
-            tokio::io::AsyncWriteExt::write_all(&mut stream, words).await.ok();
-            kept.push(stream);
+            tokio::io::AsyncWriteExt::write_all(&mut stream, greeting).await.ok();
+            open_streams.push(stream);
         }
     });
     port

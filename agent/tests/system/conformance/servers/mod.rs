@@ -12,12 +12,12 @@ mod nginx;
 mod openssl;
 mod unbound;
 
-pub(crate) use authority::{Authority, trusted};
-pub(crate) use bind::{BIG_TEXTS, BIND_NAME, Bind};
-pub(crate) use caddy::caddy;
+pub(crate) use authority::{TestCa, roots_with_pem};
+pub(crate) use bind::{BIG_TXT_RECORD_COUNT, BIND_NAME, Bind};
+pub(crate) use caddy::start_caddy;
 pub(crate) use daemon::{Daemon, reserved_port};
 pub(crate) use dnsdist::{DNSDIST_NAME, Dnsdist};
-pub(crate) use doq::{DOQ_NAME, Doq};
-pub(crate) use nginx::nginx;
-pub(crate) use openssl::{openssl, s_server};
+pub(crate) use doq::{DOQ_NAME, DoqServer};
+pub(crate) use nginx::start_nginx;
+pub(crate) use openssl::{run_openssl, start_openssl_server};
 pub(crate) use unbound::{UNBOUND_NAME, Unbound};

@@ -6,7 +6,7 @@ use tempfile::TempDir;
 
 /// Starts nginx with the given `server` blocks, which can refer to certificates in `dir` by file
 /// name.
-pub(crate) fn nginx(dir: TempDir, servers: &str, ready: &[SocketAddr]) -> Daemon {
+pub(crate) fn start_nginx(dir: TempDir, servers: &str, listen_addrs: &[SocketAddr]) -> Daemon {
     let config = format!(
         "daemon off;
         master_process off;
@@ -28,5 +28,5 @@ pub(crate) fn nginx(dir: TempDir, servers: &str, ready: &[SocketAddr]) -> Daemon
     );
     std::fs::write(dir.path().join("nginx.conf"), config).expect("nginx.conf");
     let prefix = format!("{}/", dir.path().display());
-    Daemon::start("nginx", &["-p", &prefix, "-c", "nginx.conf", "-e", "stderr"], dir, ready)
+    Daemon::start("nginx", &["-p", &prefix, "-c", "nginx.conf", "-e", "stderr"], dir, listen_addrs)
 }

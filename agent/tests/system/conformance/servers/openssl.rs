@@ -8,18 +8,18 @@ use std::process::Command;
 use tempfile::TempDir;
 
 /// Starts an HTTPS server that uses `cert.pem` and `key.pem` from `dir`.
-pub(crate) fn s_server(dir: TempDir, at: SocketAddr, more: &[&str]) -> Daemon {
-    let at_text = at.to_string();
-    let mut args = vec!["s_server", "-accept", &at_text, "-cert", "cert.pem", "-key", "key.pem"];
+pub(crate) fn start_openssl_server(dir: TempDir, addr: SocketAddr, extra_args: &[&str]) -> Daemon {
+    let listen_arg = addr.to_string();
+    let mut args = vec!["s_server", "-accept", &listen_arg, "-cert", "cert.pem", "-key", "key.pem"];
     args.push("-www");
-    args.extend(more);
-    Daemon::start("openssl", &args, dir, &[at])
+    args.extend(extra_args);
+    Daemon::start("openssl", &args, dir, &[addr])
 }
 
 /// Runs `openssl` in `dir`, panicking if it fails.
 #[track_caller]
-pub(crate) fn openssl(dir: &Path, args: &str) {
-    let ran = Command::new("openssl").args(args.split_whitespace()).current_dir(dir).output();
-    let ran = ran.expect("openssl; run scripts/set-up servers");
-    assert!(ran.status.success(), "{args}: {}", String::from_utf8_lossy(&ran.stderr));
+pub(crate) fn run_openssl(dir: &Path, args: &str) {
+    let result = Command::new("openssl").args(args.split_whitespace()).current_dir(dir).output();
+    let output = result.expect("openssl; run scripts/set-up servers");
+    assert!(output.status.success(), "{args}: {}", String::from_utf8_lossy(&output.stderr));
 }

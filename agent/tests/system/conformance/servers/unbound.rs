@@ -1,6 +1,6 @@
 //! Runs Unbound (package `unbound`) as a recursive resolver over UDP, TCP, TLS and HTTPS.
 
-use super::{Authority, Daemon, reserved_port};
+use super::{TestCa, Daemon, reserved_port};
 use std::net::SocketAddr;
 use tempfile::TempDir;
 
@@ -18,13 +18,13 @@ pub(crate) struct Unbound {
 impl Unbound {
     /// Starts a resolver that sends queries for `example.test` and `broken.test` to `upstream`. No
     /// root servers are configured.
-    pub(crate) fn start(authority: &Authority, behind: SocketAddr) -> Self {
+    pub(crate) fn start(ca: &TestCa, upstream: SocketAddr) -> Self {
         let dir = TempDir::new().expect("a folder");
-        authority.issue_into(dir.path(), &[UNBOUND_NAME]);
+        ca.issue_into(dir.path(), &[UNBOUND_NAME]);
         let [plain, tls, https] =
             [(); 3].map(|()| SocketAddr::from(([127, 0, 0, 1], reserved_port())));
         let stub = |zone: &str| {
-            let (ip, port) = (behind.ip(), behind.port());
+            let (ip, port) = (upstream.ip(), upstream.port());
             format!("stub-zone:\n  name: {zone}\n  stub-addr: {ip}@{port}\n")
         };
         let (plain_port, tls_port, https_port) = (plain.port(), tls.port(), https.port());

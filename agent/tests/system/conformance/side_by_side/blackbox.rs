@@ -13,15 +13,15 @@ pub(super) struct Blackbox {
 
 /// The exporter's result for one probe.
 #[derive(Debug)]
-pub(super) struct Said {
+pub(super) struct ExporterResult {
     pub(super) success: bool,
     /// The exporter's debug output, including its metrics.
     pub(super) log: String,
 }
 
-impl Said {
+impl ExporterResult {
     /// Returns the value of `metric`, panicking if it is missing.
-    pub(super) fn value(&self, metric: &str) -> f64 {
+    pub(super) fn metric_value(&self, metric: &str) -> f64 {
         let line = self.log.lines().find_map(|line| line.strip_prefix(metric));
         let value = line.and_then(|value| value.trim().parse().ok());
         value.unwrap_or_else(|| panic!("no {metric} in {}", self.log))
@@ -33,7 +33,7 @@ impl Blackbox {
     pub(super) fn start(ca: &Path) -> (Self, Daemon) {
         let dir = tempfile::tempdir().expect("a folder");
         let config = dir.path().join("blackbox.yml");
-        std::fs::write(&config, modules(ca)).expect("written");
+        std::fs::write(&config, modules_config(ca)).expect("written");
         let address: SocketAddr = ([127, 0, 0, 1], 9115).into();
         let listen = format!("--web.listen-address={address}");
         let arguments = ["--config.file=blackbox.yml", &listen];
@@ -42,7 +42,7 @@ impl Blackbox {
     }
 
     /// Asks the exporter to probe `target` using `module`.
-    pub(super) fn probe(self, module: &str, target: &str) -> Said {
+    pub(super) fn probe(self, module: &str, target: &str) -> ExporterResult {
         let mut stream = TcpStream::connect(self.address).expect("connected");
         let target: String = url::form_urlencoded::byte_serialize(target.as_bytes()).collect();
         let path = format!("/probe?module={module}&target={target}&debug=true");
@@ -50,21 +50,21 @@ impl Blackbox {
         let mut log = String::new();
         stream.read_to_string(&mut log).expect("an answer");
         let value = log.lines().find_map(|line| line.strip_prefix("probe_success "));
-        Said { success: value.unwrap_or_else(|| panic!("{module}: {log}")) == "1", log }
+        ExporterResult { success: value.unwrap_or_else(|| panic!("{module}: {log}")) == "1", log }
     }
 }
 
-fn modules(ca: &Path) -> String {
+fn modules_config(ca: &Path) -> String {
     let ca = ca.display();
     let tls = |name: &str| format!("tls_config: {{ca_file: {ca}, server_name: {name}}}");
-    let http = |more: &str| {
-        format!("{{prober: http, timeout: 5s, http: {{preferred_ip_protocol: ip4, {more}}}}}")
+    let http = |options: &str| {
+        format!("{{prober: http, timeout: 5s, http: {{preferred_ip_protocol: ip4, {options}}}}}")
     };
-    let tcp = |more: &str| {
-        format!("{{prober: tcp, timeout: 5s, tcp: {{preferred_ip_protocol: ip4, {more}}}}}")
+    let tcp = |options: &str| {
+        format!("{{prober: tcp, timeout: 5s, tcp: {{preferred_ip_protocol: ip4, {options}}}}}")
     };
-    let dns = |more: &str| {
-        format!("{{prober: dns, timeout: 5s, dns: {{preferred_ip_protocol: ip4, {more}}}}}")
+    let dns = |options: &str| {
+        format!("{{prober: dns, timeout: 5s, dns: {{preferred_ip_protocol: ip4, {options}}}}}")
     };
     let modules = [
         ("http", http("")),

@@ -18,7 +18,7 @@ pub(super) struct Delays {
 
 impl Delays {
     /// Returns a host name whose lookup takes `self.resolve` milliseconds.
-    pub(super) fn name(self) -> String {
+    pub(super) fn hostname(self) -> String {
         format!("d{}.test", self.resolve)
     }
 }
@@ -30,21 +30,21 @@ pub(super) fn delay(millis: u32) {
 
 /// Returns a TLS configuration with a self-signed certificate for `names`, and that certificate in
 /// PEM format.
-pub(super) fn tls(names: Vec<String>) -> (Arc<ServerConfig>, String) {
-    let made = rcgen::generate_simple_self_signed(names).expect("a certificate");
-    let key = PrivateKeyDer::Pkcs8(PrivatePkcs8KeyDer::from(made.signing_key.serialize_der()));
+pub(super) fn tls_config(names: Vec<String>) -> (Arc<ServerConfig>, String) {
+    let generated = rcgen::generate_simple_self_signed(names).expect("a certificate");
+    let key = PrivateKeyDer::Pkcs8(PrivatePkcs8KeyDer::from(generated.signing_key.serialize_der()));
     let provider = Arc::new(rustls::crypto::ring::default_provider());
     let config = ServerConfig::builder_with_provider(provider)
         .with_safe_default_protocol_versions()
         .expect("versions")
         .with_no_client_auth()
-        .with_single_cert(vec![made.cert.der().clone()], key)
+        .with_single_cert(vec![generated.cert.der().clone()], key)
         .expect("a key that fits");
-    (Arc::new(config), made.cert.pem())
+    (Arc::new(config), generated.cert.pem())
 }
 
 /// Starts an HTTP server, using TLS if `tls` is set, and returns its port.
-pub(super) fn web(delays: Delays, tls: Option<Arc<ServerConfig>>) -> u16 {
+pub(super) fn start_http_server(delays: Delays, tls: Option<Arc<ServerConfig>>) -> u16 {
     let listener = TcpListener::bind("127.0.0.1:0").expect("a free port");
     let port = listener.local_addr().expect("bound").port();
     std::thread::spawn(move || {
@@ -52,31 +52,31 @@ pub(super) fn web(delays: Delays, tls: Option<Arc<ServerConfig>>) -> u16 {
             let tls = tls.clone();
             std::thread::spawn(move || {
                 // Ignore errors, which only mean that the client disconnected.
-                let _gone = answer(stream, delays, tls);
+                let _result = handle_connection(stream, delays, tls);
             });
         }
     });
     port
 }
 
-fn answer(stream: TcpStream, delays: Delays, tls: Option<Arc<ServerConfig>>) -> io::Result<()> {
+fn handle_connection(stream: TcpStream, delays: Delays, tls: Option<Arc<ServerConfig>>) -> io::Result<()> {
     stream.set_nodelay(true)?;
-    let Some(config) = tls else { return speak(stream, delays) };
+    let Some(config) = tls else { return serve_http(stream, delays) };
     let mut connection = ServerConnection::new(config).expect("a configuration");
     delay(delays.tls);
     let mut stream = stream;
     while connection.is_handshaking() {
         connection.complete_io(&mut stream)?;
     }
-    speak(StreamOwned::new(connection, stream), delays)
+    serve_http(StreamOwned::new(connection, stream), delays)
 }
 
-fn speak(mut stream: impl Read + Write, delays: Delays) -> io::Result<()> {
+fn serve_http(mut stream: impl Read + Write, delays: Delays) -> io::Result<()> {
     let (mut request, mut buffer) = (Vec::new(), [0; 1024]);
     while !request.ends_with(b"\r\n\r\n") {
         match stream.read(&mut buffer)? {
             0 => return Ok(()),
-            read => request.extend_from_slice(&buffer[..read]),
+            len => request.extend_from_slice(&buffer[..len]),
         }
     }
 
@@ -90,7 +90,7 @@ fn speak(mut stream: impl Read + Write, delays: Delays) -> io::Result<()> {
 
 /// Starts a name server on 127.0.0.1:53 that takes its delay from the name. For example, `d50.test`
 /// resolves to 127.0.0.1 after 50 ms.
-pub(super) fn names() {
+pub(super) fn start_name_server() {
     let socket = UdpSocket::bind(("127.0.0.1", 53)).expect("the port of name servers");
     std::thread::spawn(move || {
         let mut query = [0; 512];
@@ -104,16 +104,16 @@ pub(super) fn names() {
 /// Sends a response that echoes the question and, for an A query, includes an address (RFC 1035,
 /// section 4.1).
 fn reply(socket: &UdpSocket, query: &[u8], from: SocketAddr) {
-    let end = 12 + query[12..].iter().position(|byte| *byte == 0).expect("a name") + 5;
+    let question_end = 12 + query[12..].iter().position(|byte| *byte == 0).expect("a name") + 5;
     let digits: String = query[13..].iter().map(|byte| char::from(*byte)).collect();
     let digits: String = digits.chars().skip(1).take_while(char::is_ascii_digit).collect();
     delay(digits.parse().unwrap_or(0));
 
-    let address = query[end - 4..end] == [0, 1, 0, 1];
+    let is_a_query = query[question_end - 4..question_end] == [0, 1, 0, 1];
     let mut message = query[..2].to_vec();
-    message.extend([0x85, 0x80, 0, 1, 0, u8::from(address), 0, 0, 0, 0]);
-    message.extend(&query[12..end]);
-    if address {
+    message.extend([0x85, 0x80, 0, 1, 0, u8::from(is_a_query), 0, 0, 0, 0]);
+    message.extend(&query[12..question_end]);
+    if is_a_query {
         message.extend([0xc0, 12, 0, 1, 0, 1, 0, 0, 0, 0, 0, 4, 127, 0, 0, 1]);
     }
     socket.send_to(&message, from).expect("sent");

@@ -8,8 +8,8 @@
 use super::blackbox::Blackbox;
 use super::known::{self, Delays, delay};
 use crate::conformance::network::Network;
-use crate::conformance::servers::echo::{Answer, answering};
-use crate::conformance::servers::trusted;
+use crate::conformance::servers::echo::{EchoReply, spawn_responder};
+use crate::conformance::servers::roots_with_pem;
 use hyperverge_agent::clock;
 use hyperverge_agent::probe::{self, CheckId, ProbeContext, ProbeSettings};
 use hyperverge_protocol::egress::EgressPolicy;
@@ -21,7 +21,7 @@ use std::sync::Arc;
 use std::sync::atomic::{AtomicU32, Ordering::SeqCst};
 use std::time::Duration;
 
-const TABLE: &str = "HYPERVERGE_SIDE_BY_SIDE_TABLE";
+const TABLE_PATH_ENV: &str = "HYPERVERGE_SIDE_BY_SIDE_TABLE";
 const NETWORK: &str = r#"
     sysctl -qw 'net.ipv4.ping_group_range=0 0' net.ipv4.icmp_echo_ignore_all=1
     resolv=$(mktemp)
@@ -37,16 +37,16 @@ const DELAYS: [Delays; 4] = [
 ];
 
 /// The measurements of one phase for one target.
-struct Line {
-    what: String,
+struct PhaseSamples {
+    label: String,
     /// The delay added by the server, in milliseconds.
-    known: f64,
-    ours: Vec<f64>,
-    theirs: Vec<f64>,
+    delay_ms: f64,
+    agent_ms: Vec<f64>,
+    exporter_ms: Vec<f64>,
 }
 
 /// A target for both tools to probe, and the phases to compare.
-struct Question {
+struct Scenario {
     kind: &'static str,
     module: &'static str,
     target: String,
@@ -61,54 +61,54 @@ struct Phase(&'static str, u32, fn(&Observation) -> Option<Duration>, &'static s
 #[test]
 fn every_phase_is_measured() {
     Network::new(&[NETWORK]).run("side_by_side::phases::every_phase_is_measured", || async {
-        let table = std::env::var_os(TABLE);
-        let rounds = if table.is_some() { 15 } else { 1 };
-        known::names();
-        let (tls, root) = known::tls(DELAYS.map(Delays::name).into());
+        let table_path = std::env::var_os(TABLE_PATH_ENV);
+        let rounds = if table_path.is_some() { 15 } else { 1 };
+        known::start_name_server();
+        let (tls, root) = known::tls_config(DELAYS.map(Delays::hostname).into());
         let dir = tempfile::tempdir().expect("a folder");
         std::fs::write(dir.path().join("root.pem"), &root).expect("written");
         let (blackbox, _exporter) = Blackbox::start(&dir.path().join("root.pem"));
-        let context = context(root);
+        let context = new_context(root);
 
-        let mut lines = Vec::new();
+        let mut samples = Vec::new();
         for delays in DELAYS {
             let (http, https) =
-                (known::web(delays, None), known::web(delays, Some(Arc::clone(&tls))));
-            for question in [web(delays, "http", http), web(delays, "https", https), dns(delays)] {
-                lines.extend(ask(&question, &context, blackbox, rounds).await);
+                (known::start_http_server(delays, None), known::start_http_server(delays, Some(Arc::clone(&tls))));
+            for scenario in [http_scenario(delays, "http", http), http_scenario(delays, "https", https), dns_scenario(delays)] {
+                samples.extend(measure(&scenario, &context, blackbox, rounds).await);
             }
         }
 
-        let late = Arc::new(AtomicU32::new(0));
-        let host = Arc::clone(&late);
-        answering(move |_, request| {
-            delay(host.load(SeqCst));
-            vec![Answer::to(request)]
+        let ping_delay_ms = Arc::new(AtomicU32::new(0));
+        let responder_delay_ms = Arc::clone(&ping_delay_ms);
+        spawn_responder(move |_, request| {
+            delay(responder_delay_ms.load(SeqCst));
+            vec![EchoReply::for_request(request)]
         });
         for millis in [10, 50, 200] {
-            late.store(millis, SeqCst);
-            lines.extend(ask(&ping(millis), &context, blackbox, rounds).await);
+            ping_delay_ms.store(millis, SeqCst);
+            samples.extend(measure(&ping_scenario(millis), &context, blackbox, rounds).await);
         }
 
-        if let Some(path) = table {
-            std::fs::write(path, written(&lines)).expect("the table");
-            let apart: Vec<String> = lines.iter().filter(|l| !l.agrees()).map(Line::row).collect();
-            assert!(apart.is_empty(), "apart:\n{}", apart.concat());
+        if let Some(path) = table_path {
+            std::fs::write(path, render_table(&samples)).expect("the table");
+            let mismatches: Vec<String> = samples.iter().filter(|phase| !phase.is_within_tolerance()).map(PhaseSamples::table_row).collect();
+            assert!(mismatches.is_empty(), "apart:\n{}", mismatches.concat());
         }
     });
 }
 
-fn context(root: String) -> ProbeContext {
+fn new_context(root: String) -> ProbeContext {
     let settings = ProbeSettings {
         egress: EgressPolicy { allow: vec!["127.0.0.0/8".parse().expect("a network")] },
-        roots: trusted(root.as_bytes()),
+        roots: roots_with_pem(root.as_bytes()),
         ..ProbeSettings::default()
     };
     ProbeContext::new(settings).expect("a context")
 }
 
-fn web(delays: Delays, scheme: &'static str, port: u16) -> Question {
-    let target = format!("{scheme}://{}:{port}/", delays.name());
+fn http_scenario(delays: Delays, scheme: &'static str, port: u16) -> Scenario {
+    let target = format!("{scheme}://{}:{port}/", delays.hostname());
     let metric = |phase| match phase {
         "resolve" => "probe_http_duration_seconds{phase=\"resolve\"}",
         "connect" => "probe_http_duration_seconds{phase=\"connect\"}",
@@ -116,7 +116,7 @@ fn web(delays: Delays, scheme: &'static str, port: u16) -> Question {
         "processing" => "probe_http_duration_seconds{phase=\"processing\"}",
         _ => "probe_http_duration_seconds{phase=\"transfer\"}",
     };
-    let mut question = Question {
+    let mut scenario = Scenario {
         kind: scheme,
         module: if scheme == "https" { "https_named" } else { "http" },
         monitor: json!({ "target": target, "network": { "family": "ipv4" } }),
@@ -124,34 +124,34 @@ fn web(delays: Delays, scheme: &'static str, port: u16) -> Question {
         phases: Vec::new(),
     };
 
-    question.phases.push(Phase(
+    scenario.phases.push(Phase(
         "resolve",
         delays.resolve,
-        |seen| seen.phases.resolve,
+        |observation| observation.phases.resolve,
         metric("resolve"),
     ));
-    question.phases.push(Phase("connect", 0, |seen| seen.phases.connect, metric("connect")));
+    scenario.phases.push(Phase("connect", 0, |observation| observation.phases.connect, metric("connect")));
     if scheme == "https" {
-        question.phases.push(Phase("tls", delays.tls, |seen| seen.phases.tls, metric("tls")));
+        scenario.phases.push(Phase("tls", delays.tls, |observation| observation.phases.tls, metric("tls")));
     }
     let processing = metric("processing");
-    question.phases.push(Phase(
+    scenario.phases.push(Phase(
         "processing",
         delays.processing,
-        |seen| seen.phases.processing,
+        |observation| observation.phases.processing,
         processing,
     ));
-    question.phases.push(Phase(
+    scenario.phases.push(Phase(
         "transfer",
         delays.transfer,
-        |seen| seen.phases.transfer,
+        |observation| observation.phases.transfer,
         metric(""),
     ));
-    question
+    scenario
 }
 
-fn dns(delays: Delays) -> Question {
-    Question {
+fn dns_scenario(delays: Delays) -> Scenario {
+    Scenario {
         kind: "dns",
         module: match delays.resolve {
             10 => "dns_10",
@@ -160,18 +160,18 @@ fn dns(delays: Delays) -> Question {
             _ => "dns_200",
         },
         target: "127.0.0.1:53".to_owned(),
-        monitor: json!({ "kind": "dns", "target": delays.name(), "dns": { "server": "127.0.0.1" } }),
+        monitor: json!({ "kind": "dns", "target": delays.hostname(), "dns": { "server": "127.0.0.1" } }),
         phases: vec![Phase(
             "request",
             delays.resolve,
-            |seen| seen.phases.processing,
+            |observation| observation.phases.processing,
             "probe_dns_duration_seconds{phase=\"request\"}",
         )],
     }
 }
 
-fn ping(millis: u32) -> Question {
-    Question {
+fn ping_scenario(millis: u32) -> Scenario {
+    Scenario {
         kind: "icmp",
         module: "icmp",
         target: "127.0.0.1".to_owned(),
@@ -179,7 +179,7 @@ fn ping(millis: u32) -> Question {
         phases: vec![Phase(
             "round trip",
             millis,
-            |seen| seen.phases.processing,
+            |observation| observation.phases.processing,
             "probe_icmp_duration_seconds{phase=\"rtt\"}",
         )],
     }
@@ -187,83 +187,83 @@ fn ping(millis: u32) -> Question {
 
 /// Probes with the agent and the exporter alternately, `rounds` times, and returns the samples for
 /// each phase.
-async fn ask(
-    question: &Question,
+async fn measure(
+    scenario: &Scenario,
     context: &ProbeContext,
     blackbox: Blackbox,
     rounds: usize,
-) -> Vec<Line> {
-    let mut lines: Vec<Line> = question
+) -> Vec<PhaseSamples> {
+    let mut samples: Vec<PhaseSamples> = scenario
         .phases
         .iter()
-        .map(|Phase(phase, known, ..)| Line {
-            what: format!("{} {phase}", question.kind),
-            known: f64::from(*known),
-            ours: Vec::new(),
-            theirs: Vec::new(),
+        .map(|Phase(phase, delay_ms, ..)| PhaseSamples {
+            label: format!("{} {phase}", scenario.kind),
+            delay_ms: f64::from(*delay_ms),
+            agent_ms: Vec::new(),
+            exporter_ms: Vec::new(),
         })
         .collect();
 
-    let mut spec = question.monitor.clone();
+    let mut spec = scenario.monitor.clone();
     spec["name"] = json!("both");
     let spec = MonitorSpec::from_json(&serde_json::to_vec(&spec).expect("JSON"));
     let spec = spec.expect("a good monitor");
     let check = CheckId { monitor_name: "both", region: "here", slot: 1, trace: None };
 
     for _ in 0..rounds {
-        let began = clock::monotonic();
-        let ours = probe::run(context, &spec, &check).await;
-        let took = clock::monotonic() - began;
-        assert_eq!(ours.outcome, Outcome::Ok, "{ours:?}");
-        assert!(ours.phases.total() <= took, "phases overlap: {ours:?} in {took:?}");
+        let started_at = clock::monotonic();
+        let observation = probe::run(context, &spec, &check).await;
+        let elapsed = clock::monotonic() - started_at;
+        assert_eq!(observation.outcome, Outcome::Ok, "{observation:?}");
+        assert!(observation.phases.total() <= elapsed, "phases overlap: {observation:?} in {elapsed:?}");
 
-        let (module, target) = (question.module, question.target.clone());
-        let asked = tokio::task::spawn_blocking(move || blackbox.probe(module, &target));
-        let theirs = asked.await.expect("an answer");
-        assert!(theirs.success, "{}", theirs.log);
+        let (module, target) = (scenario.module, scenario.target.clone());
+        let exporter_task = tokio::task::spawn_blocking(move || blackbox.probe(module, &target));
+        let exporter_result = exporter_task.await.expect("an answer");
+        assert!(exporter_result.success, "{}", exporter_result.log);
 
-        for (line, Phase(_, _, phase, metric)) in lines.iter_mut().zip(&question.phases) {
-            line.ours.push(phase(&ours).expect("measured").as_secs_f64() * 1e3);
-            line.theirs.push(theirs.value(metric) * 1e3);
+        for (entry, Phase(_, _, phase, metric)) in samples.iter_mut().zip(&scenario.phases) {
+            entry.agent_ms.push(phase(&observation).expect("measured").as_secs_f64() * 1e3);
+            entry.exporter_ms.push(exporter_result.metric_value(metric) * 1e3);
         }
     }
-    lines
+    samples
 }
 
-impl Line {
+impl PhaseSamples {
     fn medians(&self) -> (f64, f64) {
-        (median(&self.ours), median(&self.theirs))
+        (median(&self.agent_ms), median(&self.exporter_ms))
     }
 
     /// Returns `true` if the medians differ by at most 1 ms or 5%.
-    fn agrees(&self) -> bool {
-        let (ours, theirs) = self.medians();
-        let apart = (ours - theirs).abs();
-        apart <= 1.0 || apart <= theirs * 0.05
+    fn is_within_tolerance(&self) -> bool {
+        let (agent, exporter) = self.medians();
+        let difference = (agent - exporter).abs();
+        difference <= 1.0 || difference <= exporter * 0.05
     }
 
-    fn row(&self) -> String {
-        let (ours, theirs) = self.medians();
-        let known = match self.known {
+    fn table_row(&self) -> String {
+        let (agent, exporter) = self.medians();
+        let injected = match self.delay_ms {
             0.0 => "loopback".to_owned(),
-            known => format!("{known:.0}"),
+            delay_ms => format!("{delay_ms:.0}"),
         };
-        let apart = ours - theirs;
-        format!("| {} | {known} | {ours:.2} | {theirs:.2} | {apart:+.2} |\n", self.what)
+        let difference = agent - exporter;
+        format!("| {} | {injected} | {agent:.2} | {exporter:.2} | {difference:+.2} |\n", self.label)
     }
 }
 
-fn median(all: &[f64]) -> f64 {
-    let mut all = all.to_vec();
-    all.sort_by(f64::total_cmp);
-    all[all.len() / 2]
+fn median(values: &[f64]) -> f64 {
+    let mut sorted = values.to_vec();
+    sorted.sort_by(f64::total_cmp);
+    sorted[sorted.len() / 2]
 }
 
-fn written(lines: &[Line]) -> String {
+fn render_table(samples: &[PhaseSamples]) -> String {
     let mut table = String::from("| phase | server | ours | blackbox_exporter | apart |\n");
     table.push_str("|---|---|---|---|---|\n");
-    for line in lines {
-        write!(table, "{}", line.row()).expect("a string");
+    for phase in samples {
+        write!(table, "{}", phase.table_row()).expect("a string");
     }
     table
 }

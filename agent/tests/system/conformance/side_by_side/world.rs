@@ -3,7 +3,7 @@
 
 use super::blackbox::Blackbox;
 use crate::conformance::network::Network;
-use crate::conformance::servers::{Daemon, trusted};
+use crate::conformance::servers::{Daemon, roots_with_pem};
 use futures_util::future::join_all;
 use hyperverge_agent::probe::{self, CheckId, ProbeContext, ProbeSettings};
 use hyperverge_protocol::egress::EgressPolicy;
@@ -46,29 +46,29 @@ const NETWORK: &str = r#"
 
 /// Port of the healthy HTTP server. The following ports serve HTTPS with valid and invalid
 /// certificates.
-pub(super) const HTTP: u16 = 8080;
-pub(super) const HTTPS: u16 = 8443;
-pub(super) const EXPIRED: u16 = 8444;
-pub(super) const WRONG_HOST: u16 = 8445;
-pub(super) const UNKNOWN_ROOT: u16 = 8446;
-pub(super) const SELF_SIGNED: u16 = 8447;
+pub(super) const HTTP_PORT: u16 = 8080;
+pub(super) const HTTPS_PORT: u16 = 8443;
+pub(super) const EXPIRED_CERT_PORT: u16 = 8444;
+pub(super) const WRONG_HOST_PORT: u16 = 8445;
+pub(super) const UNKNOWN_ROOT_PORT: u16 = 8446;
+pub(super) const SELF_SIGNED_PORT: u16 = 8447;
 /// Port of a server that sends an SMTP greeting and replies to one command.
-pub(super) const MAIL: u16 = 2525;
+pub(super) const SMTP_PORT: u16 = 2525;
 /// Port of a server that accepts connections but never responds.
-pub(super) const SILENT: u16 = 7001;
+pub(super) const SILENT_PORT: u16 = 7001;
 /// Port of a server that sends part of a response and then hangs.
-pub(super) const HALF: u16 = 7002;
+pub(super) const PARTIAL_RESPONSE_PORT: u16 = 7002;
 /// Port of a server that resets each connection.
-pub(super) const RESET: u16 = 7003;
+pub(super) const RESET_PORT: u16 = 7003;
 /// Port of a server that closes each connection immediately.
-pub(super) const CLOSE: u16 = 7004;
+pub(super) const DISCONNECT_PORT: u16 = 7004;
 /// Port of a server that sends invalid data.
-pub(super) const GARBAGE: u16 = 7005;
+pub(super) const GARBAGE_PORT: u16 = 7005;
 /// A port with no listener.
-pub(super) const CLOSED: u16 = 7999;
+pub(super) const CLOSED_PORT: u16 = 7999;
 
 /// The running servers, the exporter and the agent's probe context.
-pub(super) struct World {
+pub(super) struct Fixture {
     blackbox: Blackbox,
     context: ProbeContext,
     _exporter: Daemon,
@@ -77,69 +77,69 @@ pub(super) struct World {
 }
 
 /// Runs `cases` in an isolated network. `test_name` is the calling test's path.
-pub(super) fn compare(test: &str, rows: impl FnOnce() -> Vec<Row>) {
-    Network::new(&[NETWORK]).run(test, || async {
-        let world = World::start();
-        let rows = rows();
-        let compared = join_all(rows.iter().map(|row| world.compare(row))).await;
-        let wrong: Vec<String> = compared.into_iter().flatten().collect();
-        assert!(wrong.is_empty(), "{}", wrong.join("\n\n"));
+pub(super) fn run_comparison(test_name: &str, cases: impl FnOnce() -> Vec<TestCase>) {
+    Network::new(&[NETWORK]).run(test_name, || async {
+        let fixture = Fixture::start();
+        let cases = cases();
+        let results = join_all(cases.iter().map(|case| fixture.compare(case))).await;
+        let mismatches: Vec<String> = results.into_iter().flatten().collect();
+        assert!(mismatches.is_empty(), "{}", mismatches.join("\n\n"));
     });
 }
 
 /// A target, its configuration for each tool, and the expected result.
-pub(super) struct Row {
+pub(super) struct TestCase {
     pub(super) module: &'static str,
     /// The target to pass to the exporter.
     pub(super) target: String,
     /// The agent's monitor, without its name and timeout.
     pub(super) monitor: Value,
     /// The failure reason that the agent should report, or `None` if the target is healthy.
-    pub(super) wrong: Option<Reason>,
+    pub(super) expected_failure: Option<Reason>,
 }
 
-impl World {
+impl Fixture {
     fn start() -> Self {
         let dir = tempfile::tempdir().expect("a folder");
-        let roots = certificates(dir.path());
+        let roots = write_certificates(dir.path());
         let ca = dir.path().join("root.pem");
         let (blackbox, exporter) = Blackbox::start(&ca);
-        impolite();
+        start_broken_servers();
 
         let settings = ProbeSettings {
             egress: EgressPolicy {
                 allow: vec!["0.0.0.0/0".parse().expect("all"), "::/0".parse().expect("all")],
             },
-            roots: trusted(roots.as_bytes()),
+            roots: roots_with_pem(roots.as_bytes()),
             ..ProbeSettings::default()
         };
         Self {
             blackbox,
             _exporter: exporter,
-            _nginx: nginx(dir),
-            _unbound: unbound(),
+            _nginx: start_nginx(dir),
+            _unbound: start_unbound(),
             context: ProbeContext::new(settings).expect("a context"),
         }
     }
 
     /// Runs `case` with both tools, and describes any deviation from the expected result.
-    async fn compare(&self, row: &Row) -> Option<String> {
-        let (blackbox, module, target) = (self.blackbox, row.module, row.target.clone());
-        let asking = tokio::task::spawn_blocking(move || blackbox.probe(module, &target));
-        let (ours, theirs) = tokio::join!(self.check(row), asking);
-        let theirs = theirs.expect("an answer");
+    async fn compare(&self, case: &TestCase) -> Option<String> {
+        let (blackbox, module, target) = (self.blackbox, case.module, case.target.clone());
+        let exporter_task = tokio::task::spawn_blocking(move || blackbox.probe(module, &target));
+        let (observation, exporter_result) = tokio::join!(self.check(case), exporter_task);
+        let exporter_result = exporter_result.expect("an answer");
 
-        let outcome = if row.wrong.is_some() { Outcome::Fail } else { Outcome::Ok };
-        let as_said = (ours.outcome, ours.reason) == (outcome, row.wrong);
-        let alike = as_said && theirs.success == row.wrong.is_none();
-        let Row { module, target, wrong, .. } = row;
-        let says = &theirs.log;
-        (!alike).then(|| format!("{module} {target}: expected {wrong:?}\n{ours:?}\n{says}"))
+        let outcome = if case.expected_failure.is_some() { Outcome::Fail } else { Outcome::Ok };
+        let agent_matches = (observation.outcome, observation.reason) == (outcome, case.expected_failure);
+        let both_match = agent_matches && exporter_result.success == case.expected_failure.is_none();
+        let TestCase { module, target, expected_failure, .. } = case;
+        let exporter_log = &exporter_result.log;
+        (!both_match).then(|| format!("{module} {target}: expected {expected_failure:?}\n{observation:?}\n{exporter_log}"))
     }
 
-    async fn check(&self, row: &Row) -> Observation {
+    async fn check(&self, case: &TestCase) -> Observation {
         let mut spec = json!({ "name": "both", "timeout": "5s" });
-        for (key, value) in row.monitor.as_object().expect("an object") {
+        for (key, value) in case.monitor.as_object().expect("an object") {
             spec[key] = value.clone();
         }
         let spec = MonitorSpec::from_json(&serde_json::to_vec(&spec).expect("JSON"));
@@ -150,14 +150,14 @@ impl World {
 }
 
 /// Writes a root CA and the test certificates and keys to `dir`. Returns the root in PEM format.
-fn certificates(dir: &Path) -> String {
-    let authority = |name: &str| {
+fn write_certificates(dir: &Path) -> String {
+    let new_ca = |name: &str| {
         let mut params = CertificateParams::default();
         params.distinguished_name.push(DnType::CommonName, name);
         params.is_ca = IsCa::Ca(BasicConstraints::Unconstrained);
         CertifiedIssuer::self_signed(params, KeyPair::generate().expect("a key")).expect("a root")
     };
-    let (root, unknown) = (authority("Root"), authority("Unknown"));
+    let (root, untrusted_root) = (new_ca("Root"), new_ca("Unknown"));
     let leaf = |name: &str| {
         let mut params = CertificateParams::new(vec![name.to_owned()]).expect("a name");
         params.distinguished_name.push(DnType::CommonName, name);
@@ -174,8 +174,8 @@ fn certificates(dir: &Path) -> String {
                 Some(issuer) => params.signed_by(&key, issuer),
                 None => params.self_signed(&key),
             };
-            let write = |ending: &str, pem: String| {
-                std::fs::write(dir.join(format!("{file}.{ending}")), pem).expect("written");
+            let write = |extension: &str, pem: String| {
+                std::fs::write(dir.join(format!("{file}.{extension}")), pem).expect("written");
             };
             write("pem", certificate.expect("a certificate").pem());
             write("key", key.serialize_pem());
@@ -184,25 +184,25 @@ fn certificates(dir: &Path) -> String {
     issue("good", leaf("good.test"), Some(&root));
     issue("expired", expired, Some(&root));
     issue("wrong", leaf("other.test"), Some(&root));
-    issue("unknown", leaf("good.test"), Some(&unknown));
+    issue("unknown", leaf("good.test"), Some(&untrusted_root));
     issue("self", leaf("good.test"), None);
 
     // Append the untrusted root, so that the failure is an unknown issuer rather than an incomplete
     // chain.
     let chain = dir.join("unknown.pem");
-    let alone = std::fs::read_to_string(&chain).expect("the leaf");
-    std::fs::write(&chain, alone + &unknown.pem()).expect("written");
+    let leaf_pem = std::fs::read_to_string(&chain).expect("the leaf");
+    std::fs::write(&chain, leaf_pem + &untrusted_root.pem()).expect("written");
     std::fs::write(dir.join("root.pem"), root.pem()).expect("written");
     root.pem()
 }
 
-fn nginx(dir: TempDir) -> Daemon {
+fn start_nginx(dir: TempDir) -> Daemon {
     let tls = [
-        (HTTPS, "good"),
-        (EXPIRED, "expired"),
-        (WRONG_HOST, "wrong"),
-        (UNKNOWN_ROOT, "unknown"),
-        (SELF_SIGNED, "self"),
+        (HTTPS_PORT, "good"),
+        (EXPIRED_CERT_PORT, "expired"),
+        (WRONG_HOST_PORT, "wrong"),
+        (UNKNOWN_ROOT_PORT, "unknown"),
+        (SELF_SIGNED_PORT, "self"),
     ];
     let listen = tls.map(|(port, name)| {
         format!(
@@ -219,14 +219,14 @@ http {{
     access_log off; client_body_temp_path temp; proxy_temp_path temp; fastcgi_temp_path temp;
     uwsgi_temp_path temp; scgi_temp_path temp; default_type text/plain;
     server {{
-        listen 127.0.0.1:{HTTP};
+        listen 127.0.0.1:{HTTP_PORT};
         location / {{ add_header X-State fine; return 200 'well'; }}
         location /empty {{ return 204; }}
         location /missing {{ return 404 'gone'; }}
         location /broken {{ return 503 'sick'; }}
         location /moved {{ return 302 /there; }}
         location /round {{ return 302 /round; }}
-        location /away {{ return 302 http://127.0.0.1:{CLOSED}/; }}
+        location /away {{ return 302 http://127.0.0.1:{CLOSED_PORT}/; }}
     }}
     {}
 }}
@@ -235,12 +235,12 @@ http {{
     );
     std::fs::write(dir.path().join("nginx.conf"), config).expect("written");
     let path = dir.path().to_str().expect("a path").to_owned();
-    let ready = tls.map(|(port, _)| SocketAddr::from(([127, 0, 0, 1], port)));
-    Daemon::start("nginx", &["-p", &path, "-c", "nginx.conf", "-e", "stderr"], dir, &ready)
+    let listen_addrs = tls.map(|(port, _)| SocketAddr::from(([127, 0, 0, 1], port)));
+    Daemon::start("nginx", &["-p", &path, "-c", "nginx.conf", "-e", "stderr"], dir, &listen_addrs)
 }
 
 /// Starts Unbound. Like any real resolver, it answers queries for the root NS records.
-fn unbound() -> Daemon {
+fn start_unbound() -> Daemon {
     let dir = tempfile::tempdir().expect("a folder");
     let config = "server:
     interface: 127.0.0.1
@@ -263,12 +263,12 @@ remote-control:
     control-enable: no
 ";
     std::fs::write(dir.path().join("unbound.conf"), config).expect("written");
-    let ready = [SocketAddr::from(([127, 0, 0, 1], 53))];
-    Daemon::start("unbound", &["-d", "-c", "unbound.conf"], dir, &ready)
+    let listen_addrs = [SocketAddr::from(([127, 0, 0, 1], 53))];
+    Daemon::start("unbound", &["-d", "-c", "unbound.conf"], dir, &listen_addrs)
 }
 
 /// Starts the misbehaving listeners, which run until the process exits.
-fn impolite() {
+fn start_broken_servers() {
     let serve = |port: u16, serve: fn(std::net::TcpStream)| {
         let listener = TcpListener::bind(("127.0.0.1", port)).expect("a free port");
         std::thread::spawn(move || {
@@ -278,36 +278,36 @@ fn impolite() {
         });
     };
     // Discards input until the client disconnects.
-    fn wait(mut stream: std::net::TcpStream) {
-        let _gone = std::io::copy(&mut stream, &mut std::io::sink());
+    fn wait_for_close(mut stream: std::net::TcpStream) {
+        let _result = std::io::copy(&mut stream, &mut std::io::sink());
     }
 
-    serve(SILENT, wait);
-    serve(HALF, |mut stream| {
-        let _gone = stream.read(&mut [0; 4096]);
-        let _gone = stream.write_all(b"HTTP/1.1 200 OK\r\nContent-Length: 9\r\n\r\nwell");
-        wait(stream);
+    serve(SILENT_PORT, wait_for_close);
+    serve(PARTIAL_RESPONSE_PORT, |mut stream| {
+        let _result = stream.read(&mut [0; 4096]);
+        let _result = stream.write_all(b"HTTP/1.1 200 OK\r\nContent-Length: 9\r\n\r\nwell");
+        wait_for_close(stream);
     });
-    serve(RESET, |mut stream| {
+    serve(RESET_PORT, |mut stream| {
         // Wait for the request, and then set a zero linger time so that closing sends a reset.
-        let _gone = stream.read(&mut [0; 1]);
+        let _result = stream.read(&mut [0; 1]);
         SockRef::from(&stream).set_linger(Some(Duration::ZERO)).expect("set");
     });
-    serve(CLOSE, drop);
-    serve(GARBAGE, |mut stream| {
-        let _gone = stream.write_all(b"\0\x01\x02 what is this\r\n\r\n");
-        wait(stream);
+    serve(DISCONNECT_PORT, drop);
+    serve(GARBAGE_PORT, |mut stream| {
+        let _result = stream.write_all(b"\0\x01\x02 what is this\r\n\r\n");
+        wait_for_close(stream);
     });
-    serve(MAIL, |mut stream| {
-        let _gone = stream.write_all(b"220 mail.test ready\r\n");
+    serve(SMTP_PORT, |mut stream| {
+        let _result = stream.write_all(b"220 mail.test ready\r\n");
         let mut line = [0; 64];
         if stream.read(&mut line).is_ok_and(|read| read > 0) {
-            let _gone = stream.write_all(b"250 mail.test\r\n");
+            let _result = stream.write_all(b"250 mail.test\r\n");
         }
-        wait(stream);
+        wait_for_close(stream);
     });
 
     // A name server that receives queries but never responds.
-    let silent = UdpSocket::bind(("127.0.0.1", SILENT)).expect("a free port");
+    let silent = UdpSocket::bind(("127.0.0.1", SILENT_PORT)).expect("a free port");
     std::thread::spawn(move || while silent.recv(&mut [0; 512]).is_ok() {});
 }
