@@ -6,7 +6,7 @@
 
 use hyperverge_control_base::clock;
 use hyperverge_control_core::ids::OrganisationId;
-use hyperverge_control_core::people::{Role, email, organisation_name};
+use hyperverge_control_core::people::{Role, email, validate_organisation_name};
 use hyperverge_control_services::auth::password::{self, PasswordError, Passwords};
 use hyperverge_control_store::users::{self, User};
 use hyperverge_control_store::{Store, StoreError, organisations};
@@ -32,7 +32,7 @@ pub async fn create(
     owner_email: &str,
     password: String,
 ) -> Result<OrganisationId, CreateError> {
-    let name = organisation_name(name).map_err(CreateError::Input)?;
+    let name = validate_organisation_name(name).map_err(CreateError::Input)?;
     let email = email::normalise(owner_email).map_err(CreateError::Input)?;
     password::check(&password).map_err(CreateError::Input)?;
     let password_hash = Passwords::default().hash(password).await?;

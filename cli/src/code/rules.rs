@@ -6,14 +6,14 @@ use crate::print;
 use hyperverge_api_types::{
     NewChannel, NewMaintenanceWindow, NewNamedSecret, StatusPageGroup, StatusPagePart,
 };
-use hyperverge_control_core::notification::escalation::check_reminder;
-use hyperverge_control_core::notification::repeat::Repeats;
+use hyperverge_control_core::notification::escalation::validate_reminder_interval;
+use hyperverge_control_core::notification::repeat::Recurrence;
 use hyperverge_control_core::notification::route::Route;
 use hyperverge_control_core::notification::suppression::{Matchers, Suppression, SuppressionKind};
-use hyperverge_control_core::notification::{ChannelConfig, ChannelKind, check_time_zone};
+use hyperverge_control_core::notification::{ChannelConfig, ChannelKind, validate_time_zone};
 use hyperverge_control_core::secrets::named;
 use hyperverge_control_core::status_page::{
-    Appearance, Group, MaintenanceNotice, PageLink, Part, PasswordChange, PublicRegion, StatusPage,
+    Appearance, ComponentGroup, MaintenanceNotice, PageLink, Component, PasswordChange, PublicRegion, StatusPage,
 };
 use hyperverge_control_core::time::{TimeDelta, Timestamp};
 use hyperverge_control_core::{objective::ObjectiveSpec, report::ScheduleSpec};
@@ -97,13 +97,13 @@ pub(super) fn check(kind: Kind, resource: &Value) -> Problems {
         Kind::Channel => judge(document, channel),
         Kind::Monitor => {
             normalise(&mut document);
-            judge(document, |spec: MonitorSpec| named::check_monitor(&spec, None, Vec::new()))
+            judge(document, |spec: MonitorSpec| named::validate_monitor(&spec, None, Vec::new()))
         }
         Kind::Route => judge(document, route),
         Kind::MaintenanceWindow => judge(document, window),
         Kind::StatusPage => judge(document, page),
-        Kind::Objective => judge(document, |spec: ObjectiveSpec| spec.check()),
-        Kind::ReportSchedule => judge(document, |spec: ScheduleSpec| spec.check()),
+        Kind::Objective => judge(document, |spec: ObjectiveSpec| spec.validate()),
+        Kind::ReportSchedule => judge(document, |spec: ScheduleSpec| spec.validate()),
     }
 }
 
@@ -123,11 +123,11 @@ fn name(name: String) -> Vec<FieldProblem> {
 }
 
 fn secret(secret: NewNamedSecret) -> Vec<FieldProblem> {
-    let mut problems = named::normal_hosts(&secret.hosts).err().unwrap_or_default();
-    if !named::is_name(secret.name.trim()) {
+    let mut problems = named::normalise_hosts(&secret.hosts).err().unwrap_or_default();
+    if !named::is_valid_name(secret.name.trim()) {
         problems.push(FieldProblem::new("name", named::NAME_RULE));
     }
-    let value = secret.value.and_then(|value| named::normal_value(&value).err());
+    let value = secret.value.and_then(|value| named::normalise_value(&value).err());
     problems.extend(value.map(|rule| FieldProblem::new("value", rule.to_string())));
     problems
 }
@@ -135,17 +135,17 @@ fn secret(secret: NewNamedSecret) -> Vec<FieldProblem> {
 fn channel(channel: NewChannel) -> Vec<FieldProblem> {
     let mut problems = name(channel.name);
     problems.extend(match channel.kind.parse::<ChannelKind>() {
-        Ok(kind) => ChannelConfig::read(kind, channel.config).err().unwrap_or_default(),
+        Ok(kind) => ChannelConfig::parse(kind, channel.config).err().unwrap_or_default(),
         Err(rule) => vec![FieldProblem::new("kind", rule.to_string())],
     });
-    problems.extend(channel.templates.check());
-    problems.extend(channel.remind_every.and_then(check_reminder));
-    problems.extend(channel.time_zone.as_deref().and_then(check_time_zone));
+    problems.extend(channel.templates.validate());
+    problems.extend(channel.remind_every.and_then(validate_reminder_interval));
+    problems.extend(channel.time_zone.as_deref().and_then(validate_time_zone));
     problems
 }
 
 fn route(route: Route) -> Vec<FieldProblem> {
-    Route { name: to_slug(route.name), channels: route.channels.each(to_slug), ..route }.check()
+    Route { name: to_slug(route.name), channels: route.channels.each(to_slug), ..route }.validate()
 }
 
 /// Validates a maintenance window as of its start time, so that the file stays valid after the
@@ -163,10 +163,10 @@ fn window(window: NewMaintenanceWindow) -> Vec<FieldProblem> {
         ends_at,
     };
 
-    let mut problems = suppression.check(starts_at);
+    let mut problems = suppression.validate(starts_at);
     if let Some(mut repeats) = window.repeats {
         repeats.until = None;
-        problems.extend(Repeats::from(repeats).check(&(starts_at..ends_at)));
+        problems.extend(Recurrence::from(repeats).validate(&(starts_at..ends_at)));
     }
     problems
 }
@@ -178,14 +178,14 @@ fn page(page: NewStatusPage) -> Vec<FieldProblem> {
     let whole = StatusPage {
         title: page.title,
         networks: page.networks,
-        ungrouped: page.parts.into_iter().map(Part::from).collect(),
-        groups: page.groups.into_iter().map(Group::from).collect(),
+        ungrouped: page.parts.into_iter().map(Component::from).collect(),
+        groups: page.groups.into_iter().map(ComponentGroup::from).collect(),
         appearance: Appearance { logo, colour, links, embed_in }.normalised(),
         response_times: page.response_times,
         ..StatusPage::default()
     };
 
-    let mut problems = merge_problems(name(page.name), whole.check());
-    problems.extend(PasswordChange::of(page.password.as_deref(), page.remove_password, true).err());
+    let mut problems = merge_problems(name(page.name), whole.validate());
+    problems.extend(PasswordChange::from_request(page.password.as_deref(), page.remove_password, true).err());
     problems
 }

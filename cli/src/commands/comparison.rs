@@ -7,7 +7,7 @@ use crate::session::{Output, client, with_query};
 use anyhow::Result;
 use hyperverge_api_types::{MonitorComparison, RegionDifference, RegionFigures, Timestamp};
 use hyperverge_control_core::time::TimeDelta;
-use hyperverge_control_core::time_text::{elapsed, utc};
+use hyperverge_control_core::time_text::{format_elapsed, format_utc};
 use hyperverge_protocol::duration::Span;
 use serde::Deserialize;
 use serde_json::json;
@@ -80,10 +80,10 @@ fn cells(monitor: &str, figures: &RegionFigures) -> Vec<String> {
         figures.availability.map(|it| format!("{:.2} %", (it * 1e4 + 1e-6).floor() / 1e2));
     let slowdown = figures.slowdowns.first().map(|it| match it.ended_at {
         Some(end) => {
-            let lasted = elapsed(TimeDelta::from_millis(end.0 - it.started_at.0));
-            format!("{} for {lasted} from {}", it.summary, utc(it.started_at.into()))
+            let lasted = format_elapsed(TimeDelta::from_millis(end.0 - it.started_at.0));
+            format!("{} for {lasted} from {}", it.summary, format_utc(it.started_at.into()))
         }
-        None => format!("{} since {}", it.summary, utc(it.started_at.into())),
+        None => format!("{} since {}", it.summary, format_utc(it.started_at.into())),
     });
 
     row![

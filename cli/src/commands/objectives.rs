@@ -7,7 +7,7 @@ use anyhow::Result;
 use hyperverge_api_types::{Objective, Page};
 use hyperverge_control_core::objective::{ObjectiveSpec, ObjectiveStatus};
 use hyperverge_control_core::time::TimeDelta;
-use hyperverge_control_core::time_text::{elapsed, percent};
+use hyperverge_control_core::time_text::{format_elapsed, format_percent};
 
 /// Commands for service level objectives (SLOs).
 #[derive(Debug, clap::Subcommand)]
@@ -117,15 +117,15 @@ impl Resource for Objective {
         };
 
         let budget = &state.budget;
-        let time = elapsed(TimeDelta::from_millis(
+        let time = format_elapsed(TimeDelta::from_millis(
             ((budget.allowed_seconds - budget.bad_seconds).abs() * 1e3) as i64,
         ));
         let left = match budget.left {
-            Some(left) if left >= 0.0 => format!("{} ({time})", percent(left, 0)),
+            Some(left) if left >= 0.0 => format!("{} ({time})", format_percent(left, 0)),
             Some(_) => format!("none ({time} over)"),
             None => String::new(),
         };
-        let achieved = budget.achieved.map(|share| percent(share, 3)).unwrap_or_default();
+        let achieved = budget.achieved.map(|share| format_percent(share, 3)).unwrap_or_default();
         let monitors = match state.monitors_without_data {
             0 => state.monitors.to_string(),
             some => format!("{} ({some} without data)", state.monitors),

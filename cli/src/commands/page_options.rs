@@ -4,7 +4,7 @@ use crate::session::{invalid, optional_argument};
 use anyhow::{Context, Result};
 use hyperverge_api_types::StatusPagePart;
 use hyperverge_control_core::status_page::{
-    MaintenanceNotice, PageLink, PartWord, PublicRegion, logo,
+    MaintenanceNotice, PageLink, ComponentStateOverride, PublicRegion, logo,
 };
 use hyperverge_protocol::problem::FieldProblem;
 use serde::Serialize;
@@ -81,7 +81,7 @@ impl PageOptions {
         let part = |text: String| {
             let (name, monitors) = text.split_once('=').unwrap_or((&text, ""));
             let monitors = given(monitors.split(',').map(str::to_owned).collect()).collect();
-            StatusPagePart { name: name.trim().to_owned(), monitors, state: PartWord::Automatic }
+            StatusPagePart { name: name.trim().to_owned(), monitors, state: ComponentStateOverride::Automatic }
         };
         // Leave a missing label empty so that the API rejects it, rather than publishing an
         // internal region name by mistake.
@@ -127,10 +127,10 @@ fn read_logo(path: &str) -> Result<String> {
 
     let mut image = Vec::new();
     std::fs::File::open(path)
-        .and_then(|file| file.take(logo::BYTES as u64 + 1).read_to_end(&mut image))
+        .and_then(|file| file.take(logo::MAX_BYTES as u64 + 1).read_to_end(&mut image))
         .with_context(|| format!("reading {path}"))?;
 
     let refused =
         |rule| invalid("Invalid", "choose another file", vec![FieldProblem::new("logo", rule)]);
-    Ok(logo::url(&image).map_err(|error| refused(error.to_string()))?)
+    Ok(logo::to_data_url(&image).map_err(|error| refused(error.to_string()))?)
 }

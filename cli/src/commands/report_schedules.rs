@@ -21,7 +21,7 @@ pub enum ReportSchedulesCommand {
         #[arg(long, value_name = "ADDRESS", value_delimiter = ',', required = true)]
         to: Vec<String>,
         /// How often to send the report: day, week or month.
-        #[arg(long, default_value = "month", value_parser = CalendarUnit::written)]
+        #[arg(long, default_value = "month", value_parser = CalendarUnit::parse_lenient)]
         every: CalendarUnit,
         #[command(flatten)]
         contents: Contents,

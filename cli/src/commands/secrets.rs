@@ -6,7 +6,7 @@ use crate::session::{Output, client};
 use anyhow::{Context, Result};
 use clap::Subcommand;
 use hyperverge_api_types::{NewNamedSecret, Page, Secret};
-use hyperverge_control_core::secrets::named::VALUE_BYTES;
+use hyperverge_control_core::secrets::named::MAX_VALUE_BYTES;
 use serde::Serialize;
 use std::io::{IsTerminal, Read};
 
@@ -149,5 +149,5 @@ fn read_value() -> Result<String> {
         return crate::login::ask("Value: ");
     }
     // Read beyond the limit, so that the control plane rejects an oversized value.
-    std::io::read_to_string(stdin.take(2 * VALUE_BYTES as u64)).context("reading the value")
+    std::io::read_to_string(stdin.take(2 * MAX_VALUE_BYTES as u64)).context("reading the value")
 }

@@ -47,7 +47,7 @@ impl Resource for StatusPost {
     }
 
     fn has_ended(&self) -> bool {
-        self.updates.last().is_some_and(|update| update.state.is(PostState::Over))
+        self.updates.last().is_some_and(|update| update.state.is(PostState::Resolved))
     }
 
     fn row(&self) -> Vec<String> {
@@ -151,8 +151,8 @@ impl StatusPagesCommand {
             Self::Unsubscribe(named) => act::<StatusSubscriber>(&named, None, "unsubscribed").await,
             Self::Post { page, title, text, part, incident, from, until } => {
                 let (kind, state) = match from {
-                    Some(_) => (PostKind::Maintenance, PostState::Planned),
-                    None => (PostKind::Incident, PostState::Looking),
+                    Some(_) => (PostKind::Maintenance, PostState::Scheduled),
+                    None => (PostKind::Incident, PostState::Investigating),
                 };
                 let body = NewStatusPost {
                     page,
@@ -174,7 +174,7 @@ impl StatusPagesCommand {
                     .await
             }
             Self::Cancel { named, text } => {
-                let state = PostState::Over;
+                let state = PostState::Resolved;
                 add_update(&named, NewStatusUpdate { at: None, state, cancelled: true, text }).await
             }
             Self::Export(options) => export(options).await,

@@ -66,8 +66,8 @@ async fn describe(editor: &Client, incident: &Incident, resolved_at: Timestamp) 
         starts_at: Some(incident.started_at),
         ends_at: None,
         updates: vec![
-            update(incident.opened_at, PostState::Looking, "We are looking for the cause."),
-            update(resolved_at, PostState::Over, "We have undone a change. Everything works."),
+            update(incident.opened_at, PostState::Investigating, "We are looking for the cause."),
+            update(resolved_at, PostState::Resolved, "We have undone a change. Everything works."),
         ],
     };
     editor.post::<IgnoredAny>("status-posts", &post).await?;

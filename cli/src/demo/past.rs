@@ -8,7 +8,7 @@ use crate::client::Client;
 use crate::fleet::ControlPlane;
 use anyhow::{Context, Result};
 use hyperverge_control_core::generated::{
-    Episode, LABEL, MonitorPlan, PastPlan, PhasesMs, SlowdownPlan,
+    RelativeRange, LABEL, MonitorPlan, HistoryPlan, PhasesMs, SlowdownPlan,
 };
 use hyperverge_protocol::duration::Span;
 use serde::Serialize;
@@ -36,7 +36,7 @@ const STAGES: [Stage; 3] = [
 
 /// Generated outages, spaced less than 28 days apart so that last month's report always contains
 /// one.
-const OUTAGES: [(&str, Episode); 6] = [
+const OUTAGES: [(&str, RelativeRange); 6] = [
     ("payments-api", episode(17 * HOUR, 38)),
     (CHECKOUT, episode(12 * DAY + 5 * HOUR, 65)),
     ("login", episode(33 * DAY + 9 * HOUR, 85)),
@@ -45,7 +45,7 @@ const OUTAGES: [(&str, Episode); 6] = [
     ("invoices", episode(76 * DAY + 7 * HOUR, 70)),
 ];
 /// Generated slowdowns, each affecting one team's services in one region.
-const SLOWDOWNS: [(&str, &str, Episode); 2] = [
+const SLOWDOWNS: [(&str, &str, RelativeRange); 2] = [
     ("shop", REGIONS[2], episode(9 * HOUR, 150)),
     ("payments", REGIONS[1], episode(24 * DAY, 7 * HOUR)),
 ];
@@ -58,8 +58,8 @@ const fn minutes(count: u64) -> Span {
     Span::from_secs(60 * count)
 }
 
-const fn episode(minutes_ago: u64, lasts_minutes: u64) -> Episode {
-    Episode { ago: minutes(minutes_ago), lasts: minutes(lasts_minutes) }
+const fn episode(minutes_ago: u64, lasts_minutes: u64) -> RelativeRange {
+    RelativeRange { ago: minutes(minutes_ago), duration: minutes(lasts_minutes) }
 }
 
 #[derive(Serialize)]
@@ -113,7 +113,7 @@ pub(super) async fn generate(control_plane: &ControlPlane, dir: &Path) -> Result
         OUTAGES.len()
     ));
     let monitors = SERVICES.map(monitor_plan).into();
-    let plan = PastPlan { length: LENGTH, recent: RECENT, monitors };
+    let plan = HistoryPlan { length: LENGTH, recent: RECENT, monitors };
     let file = dir.join("past.json");
     std::fs::write(&file, serde_json::to_vec_pretty(&plan)?).context("writing the past's plan")?;
     control_plane.run(&["generate-past", &file.display().to_string()], &[]).await.map(drop)

@@ -133,7 +133,7 @@ impl Stage {
 /// Emails last month's report, and returns the month, such as `2026-03`.
 async fn mail_report(client: &Client) -> Result<String> {
     client.post::<IgnoredAny>("report-schedules/monthly/send", &()).await?;
-    let month = Calendar::new(None).previous(CalendarUnit::Month, clock::now().into());
+    let month = Calendar::new(None).previous_period(CalendarUnit::Month, clock::now().into());
     let first_day = date::utc(month.start.as_millis());
     Ok(format!("{}-{:02}", first_day.year(), first_day.month()))
 }

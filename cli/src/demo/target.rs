@@ -21,7 +21,7 @@ use axum::http::{HeaderMap, StatusCode};
 use axum::middleware::{Next, from_fn_with_state};
 use axum::response::Response;
 use axum::routing::{get, post};
-use hyperverge_control_core::generated::variation;
+use hyperverge_control_core::generated::latency_factor;
 use std::net::{IpAddr, Ipv4Addr, SocketAddr};
 use std::time::Duration;
 use tokio::net::TcpListener;
@@ -114,7 +114,7 @@ async fn serve(
     let Some(service) = Service::named(&name) else {
         return (StatusCode::NOT_FOUND, "no such service\n");
     };
-    let ms = service.usual_ms(region(&headers)) * variation(clock::now().into(), &mut clock::rng());
+    let ms = service.usual_ms(region(&headers)) * latency_factor(clock::now().into(), &mut clock::rng());
     tokio::time::sleep(Duration::from_secs_f64(ms / 1e3)).await;
     reply(name == CHECKOUT && switch.get().fails(region(&headers)))
 }

@@ -91,7 +91,7 @@ impl Selection {
 
         for request in &mut selection.requests {
             let texts: Vec<String> = request.specs.iter().map(ToString::to_string).collect();
-            let used: BTreeSet<String> = texts.iter().flat_map(|text| named::names(text)).collect();
+            let used: BTreeSet<String> = texts.iter().flat_map(|text| named::referenced_names(text)).collect();
             let is_used =
                 |secret: &&NewNamedSecret| used.contains(&secret.name.trim().to_ascii_lowercase());
             request.secrets = secrets.iter().filter(is_used).cloned().collect();

@@ -56,7 +56,7 @@ impl IncidentEvidence {
         let headers = details(failed).http.headers.into_iter();
 
         Some(Evidence {
-            is_healthy_earlier: healthy.is_some_and(|healthy| healthy.due_at < failed.due_at),
+            success_predates_failure: healthy.is_some_and(|healthy| healthy.due_at < failed.due_at),
             facts: rows.filter(|(_, texts)| texts.iter().any(|text| !text.is_empty())).collect(),
             headers: headers.map(|header| (header.name, header.value)).collect(),
             sample: failed.sample.clone(),

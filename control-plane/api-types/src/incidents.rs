@@ -4,7 +4,7 @@ use crate::{Flapping, RegionPath, Timestamp, Word};
 use hyperverge_control_core::correlation::{Scope, Verdict};
 use hyperverge_control_core::incident::IncidentState;
 use hyperverge_control_core::paging::GroupState;
-use hyperverge_control_core::recovery::{EndFacts, EndKind, Ending};
+use hyperverge_control_core::recovery::{StoredResolution, EndKind, ClosureReason};
 use hyperverge_control_core::severity::Severity;
 use serde::{Deserialize, Serialize};
 use uuid::Uuid;
@@ -74,11 +74,11 @@ pub struct IncidentEnd {
     pub kind: Word<EndKind>,
     /// The reason that the incident was closed, if the subject did not recover.
     #[cfg_attr(feature = "openapi", schema(value_type = Option<Ending>))]
-    pub reason: Option<Word<Ending>>,
+    pub reason: Option<Word<ClosureReason>>,
 }
 
-impl From<EndFacts> for IncidentEnd {
-    fn from(end: EndFacts) -> Self {
+impl From<StoredResolution> for IncidentEnd {
+    fn from(end: StoredResolution) -> Self {
         Self { kind: end.kind.into(), reason: end.reason.map(Into::into) }
     }
 }

@@ -4,11 +4,11 @@
 //! field with `#[schema(value_type = …)]`. To add a schema, add an entry to `inputs!`.
 
 use hyperverge_control_core::notification::limits::{
-    CHANNEL_KEY_CHARS, EMAIL_BYTES, EMAIL_RECIPIENTS, MATCH_LABELS, PHONE_RECIPIENTS,
-    SUPPRESSION_TEXT_CHARS, TEMPLATE_CHARS,
+    MAX_CHANNEL_KEY_CHARS, MAX_EMAIL_BYTES, MAX_EMAIL_RECIPIENTS, MAX_MATCH_LABELS, MAX_PHONE_RECIPIENTS,
+    MAX_SUPPRESSION_TEXT_CHARS, MAX_TEMPLATE_CHARS,
 };
-use hyperverge_control_core::notification::{ChannelKind as Kind, FieldForm};
-use hyperverge_control_core::status_page::{TITLE_CHARS, UPDATE_CHARS};
+use hyperverge_control_core::notification::{ChannelKind as Kind, ConfigFieldType};
+use hyperverge_control_core::status_page::{MAX_TITLE_CHARS, MAX_UPDATE_CHARS};
 use hyperverge_protocol::limits::{MAX_NAME_BYTES, MAX_TARGET_BYTES};
 use std::borrow::Cow;
 use strum::VariantArray;
@@ -50,13 +50,13 @@ inputs! {
     MonitorPattern = ObjectBuilder::new().schema_type(Type::String)
         .pattern(Some("^\\s*(\\*|[\\s._-]*[A-Za-z0-9][A-Za-z0-9\\s._-]*)\\s*$"));
     /// A single, non-blank line of text.
-    Line = text(1, SUPPRESSION_TEXT_CHARS)
+    Line = text(1, MAX_SUPPRESSION_TEXT_CHARS)
         .pattern(Some("^[^\\x00-\\x1f\\x7f-\\x9f]*[^\\x00-\\x1f\\x7f-\\x9f\\s][^\\x00-\\x1f\\x7f-\\x9f]*$"));
     /// A single line of text shown on a status page.
-    Title = text(1, TITLE_CHARS)
+    Title = text(1, MAX_TITLE_CHARS)
         .pattern(Some("^[^\\x00-\\x1f\\x7f-\\x9f]*[^\\x00-\\x1f\\x7f-\\x9f\\s][^\\x00-\\x1f\\x7f-\\x9f]*$"));
     /// Non-blank text, which may span multiple lines.
-    Text = text(1, UPDATE_CHARS)
+    Text = text(1, MAX_UPDATE_CHARS)
         .pattern(Some("^[^\\x00-\\x08\\x0b\\x0c\\x0e-\\x1f\\x7f-\\x9f]*[^\\x00-\\x1f\\x7f-\\x9f\\s][^\\x00-\\x08\\x0b\\x0c\\x0e-\\x1f\\x7f-\\x9f]*$"));
     /// A host name or an empty string.
     HostName = ObjectBuilder::new().schema_type(Type::String).max_length(Some(253))
@@ -70,7 +70,7 @@ inputs! {
         .schema_type(Type::Object)
         .additional_properties(Some(label()))
         .property_names(Some(label()))
-        .max_properties(Some(MATCH_LABELS));
+        .max_properties(Some(MAX_MATCH_LABELS));
     /// The verdict of a failing monitor.
     FailingVerdict = words(["down", "degraded"]);
     /// The type of a notification channel.
@@ -78,8 +78,8 @@ inputs! {
     /// Your own `title` (one line) and `text`. Placeholders are fields of a webhook's `data`, such as `{{verdict}}`, and more.
     Templates = ObjectBuilder::new()
         .schema_type(Type::Object)
-        .property("title", text(0, TEMPLATE_CHARS))
-        .property("text", text(0, TEMPLATE_CHARS))
+        .property("title", text(0, MAX_TEMPLATE_CHARS))
+        .property("text", text(0, MAX_TEMPLATE_CHARS))
         .additional_properties(Some(AdditionalProperties::<Schema>::FreeForm(false)));
     /// A channel's settings. The fields depend on its kind.
     ChannelConfig = Kind::VARIANTS.iter().fold(AnyOfBuilder::new(), |all, kind| all.item(config(*kind)));
@@ -109,31 +109,31 @@ fn config(kind: Kind) -> ObjectBuilder {
         .title(Some(kind.as_str()))
         .additional_properties(Some(AdditionalProperties::<Schema>::FreeForm(false)));
     kind.info().fields.iter().fold(object, |object, (name, form)| match form {
-        FieldForm::Optional(form) => field(object, name, **form),
+        ConfigFieldType::Optional(form) => field(object, name, **form),
         form => field(object.required(*name), name, *form),
     })
 }
 
-fn field(object: ObjectBuilder, name: &str, form: FieldForm) -> ObjectBuilder {
+fn field(object: ObjectBuilder, name: &str, form: ConfigFieldType) -> ObjectBuilder {
     match form {
-        FieldForm::Url => object.property(name, url()),
-        FieldForm::Addresses => object.property(name, addresses()),
-        FieldForm::Key => object.property(name, key()),
-        FieldForm::Line => object.property(name, line(CHANNEL_KEY_CHARS)),
-        FieldForm::Numbers => object.property(name, numbers()),
-        FieldForm::Flag => object.property(name, ObjectBuilder::new().schema_type(Type::Boolean)),
-        FieldForm::Json => {
+        ConfigFieldType::Url => object.property(name, url()),
+        ConfigFieldType::EmailAddresses => object.property(name, addresses()),
+        ConfigFieldType::Key => object.property(name, key()),
+        ConfigFieldType::Password => object.property(name, line(MAX_CHANNEL_KEY_CHARS)),
+        ConfigFieldType::PhoneNumbers => object.property(name, numbers()),
+        ConfigFieldType::Flag => object.property(name, ObjectBuilder::new().schema_type(Type::Boolean)),
+        ConfigFieldType::Json => {
             object.property(name, ObjectBuilder::new().schema_type(SchemaType::AnyValue))
         }
         // Reference the shared schema, because client generators would create a separate class for
         // each inline copy.
-        FieldForm::Texts => object.property(name, Ref::from_schema_name("Labels")),
-        FieldForm::Optional(form) => field(object, name, *form),
+        ConfigFieldType::StringMap => object.property(name, Ref::from_schema_name("Labels")),
+        ConfigFieldType::Optional(form) => field(object, name, *form),
     }
 }
 
 fn key() -> ObjectBuilder {
-    text(1, CHANNEL_KEY_CHARS).pattern(Some("^[!-~]+$"))
+    text(1, MAX_CHANNEL_KEY_CHARS).pattern(Some("^[!-~]+$"))
 }
 
 fn url() -> ObjectBuilder {
@@ -143,9 +143,9 @@ fn url() -> ObjectBuilder {
 fn addresses() -> ArrayBuilder {
     let email = SchemaFormat::Custom("email".to_owned());
     ArrayBuilder::new()
-        .items(text(3, EMAIL_BYTES).format(Some(email)))
+        .items(text(3, MAX_EMAIL_BYTES).format(Some(email)))
         .min_items(Some(1))
-        .max_items(Some(EMAIL_RECIPIENTS))
+        .max_items(Some(MAX_EMAIL_RECIPIENTS))
         .unique_items(true)
 }
 
@@ -155,6 +155,6 @@ fn numbers() -> ArrayBuilder {
             ObjectBuilder::new().schema_type(Type::String).pattern(Some("^\\+[0-9 ()./-]{5,30}$")),
         )
         .min_items(Some(1))
-        .max_items(Some(PHONE_RECIPIENTS))
+        .max_items(Some(MAX_PHONE_RECIPIENTS))
         .unique_items(true)
 }

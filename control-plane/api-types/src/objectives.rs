@@ -88,7 +88,7 @@ impl ErrorBudget {
             status: budget.status().into(),
             achieved: time.uptime(),
             measured,
-            left: budget.left(),
+            left: budget.remaining_fraction(),
             allowed_seconds: budget.allowed_ms.floor() / 1e3,
             bad_seconds: time.down.as_secs_f64(),
             good_seconds: (time.up + time.degraded).as_secs_f64(),

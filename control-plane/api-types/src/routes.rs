@@ -7,7 +7,7 @@ use hyperverge_control_core::correlation::{Scope, Verdict};
 use hyperverge_control_core::notification::Labels;
 use hyperverge_control_core::notification::escalation::EscalationStep;
 use hyperverge_control_core::notification::hours::Hours;
-use hyperverge_control_core::notification::route::Match;
+use hyperverge_control_core::notification::route::RouteMatcher;
 use hyperverge_control_core::severity::Severity;
 use hyperverge_control_core::subject::SubjectKind;
 use hyperverge_protocol::names::slugs;
@@ -25,7 +25,7 @@ pub struct Route {
     pub name: String,
     #[serde(rename = "match")]
     #[cfg_attr(feature = "openapi", schema(value_type = RouteMatch))]
-    pub matches: Embedded<Match>,
+    pub matches: Embedded<RouteMatcher>,
     pub channels: Vec<String>,
     /// Escalation steps, which notify additional channels while an incident is unacknowledged.
     #[serde(default)]

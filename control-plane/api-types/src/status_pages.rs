@@ -4,7 +4,7 @@
 use crate::inputs;
 use crate::{Embedded, Timestamp, Word};
 use hyperverge_control_core::status_page::{
-    Group, MaintenanceNotice, PageLink, Part, PartWord, PublicRegion, SubscriberKind,
+    ComponentGroup, MaintenanceNotice, PageLink, Component, ComponentStateOverride, PublicRegion, SubscriberKind,
 };
 use hyperverge_protocol::egress::Cidr;
 use hyperverge_protocol::names::slugs;
@@ -91,29 +91,29 @@ pub struct StatusPagePart {
     /// until you change this setting.
     #[serde(default)]
     #[cfg_attr(feature = "openapi", schema(example = "automatic"))]
-    pub state: PartWord,
+    pub state: ComponentStateOverride,
 }
 
-impl From<StatusPagePart> for Part {
+impl From<StatusPagePart> for Component {
     fn from(StatusPagePart { name, monitors, state }: StatusPagePart) -> Self {
         Self { name, monitors, state }
     }
 }
 
-impl From<Part> for StatusPagePart {
-    fn from(Part { name, monitors, state }: Part) -> Self {
+impl From<Component> for StatusPagePart {
+    fn from(Component { name, monitors, state }: Component) -> Self {
         Self { name, monitors, state }
     }
 }
 
-impl From<StatusPageGroup> for Group {
+impl From<StatusPageGroup> for ComponentGroup {
     fn from(StatusPageGroup { name, parts }: StatusPageGroup) -> Self {
-        Self { name, parts: parts.into_iter().map(Part::from).collect() }
+        Self { name, components: parts.into_iter().map(Component::from).collect() }
     }
 }
 
-impl From<Group> for StatusPageGroup {
-    fn from(Group { name, parts }: Group) -> Self {
+impl From<ComponentGroup> for StatusPageGroup {
+    fn from(ComponentGroup { name, components: parts }: ComponentGroup) -> Self {
         Self { name, parts: parts.into_iter().map(StatusPagePart::from).collect() }
     }
 }

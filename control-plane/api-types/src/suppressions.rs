@@ -154,10 +154,10 @@ pub struct Repeats {
     pub until: Option<Timestamp>,
 }
 
-impl From<Repeats> for repeat::Repeats {
+impl From<Repeats> for repeat::Recurrence {
     fn from(Repeats { on, monthly, time_zone, until }: Repeats) -> Self {
         let time_zone = time_zone.trim().to_owned();
-        Self { on, monthly, time_zone, until: until.map_or(NEVER, Into::into) }
+        Self { weekdays: on, monthly, time_zone, until: until.map_or(NEVER, Into::into) }
     }
 }
 

@@ -107,7 +107,7 @@ pub fn parse_in(text: &str, calendar: &Calendar) -> Option<i64> {
     let bare = text.trim().to_ascii_uppercase().replacen(' ', "T", 1);
     let local = IN_UTC.into_iter().find_map(|form| DateTime::strptime(form, &bare).ok());
     local
-        .map(|local| calendar.moment(local).as_millis())
+        .map(|local| calendar.to_timestamp(local).as_millis())
         .or_else(|| parse(text))
         .filter(|ms| *ms >= 0)
 }

@@ -60,7 +60,7 @@ impl FromRequestParts<Api> for Caller {
         match standing {
             Some((role, generation)) if generation == claims.generation => {
                 let (organisation, user, family) = (claims.org, claims.sub, Some(claims.sid));
-                Ok(Self { organisation, user, role, family, network })
+                Ok(Self { organisation, user, role, token_family: family, network })
             }
             Some(_) | None => Err(Problem::unauthenticated("the session has ended")),
         }
@@ -94,7 +94,7 @@ async fn program(api: &Api, token: &str, network: Network) -> Result<Caller, Pro
         organisation,
         user: UserId::from_uuid(token.id.as_uuid()),
         role,
-        family: None,
+        token_family: None,
         network,
     })
 }
@@ -105,7 +105,7 @@ impl FromRequestParts<Api> for SignedIn {
     async fn from_request_parts(parts: &mut Parts, api: &Api) -> Result<Self, Problem> {
         let caller = Caller::from_request_parts(parts, api).await?;
         let why = "this is about a person's account, and an API token has none";
-        let family = caller.family.ok_or_else(|| Problem::forbidden(why))?;
+        let family = caller.token_family.ok_or_else(|| Problem::forbidden(why))?;
         Ok(Self { caller, family })
     }
 }

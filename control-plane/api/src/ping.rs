@@ -8,7 +8,7 @@ use axum::extract::{Path, State};
 use axum::routing::get;
 use http_body_util::BodyExt;
 use hyperverge_control_base::clock;
-use hyperverge_control_core::heartbeat::{Report, redact_log};
+use hyperverge_control_core::heartbeat::{PingKind, redact_log};
 use hyperverge_control_services::evaluation::add_report;
 use hyperverge_control_store::heartbeats::{self, JobReport};
 use hyperverge_control_store::job_spool::{JobSpool, SpooledReport};
@@ -24,7 +24,7 @@ pub(super) fn router() -> Router<Api> {
 }
 
 async fn succeeded(api: State<Api>, Path(key): Path<String>, body: Body) -> Answer {
-    take(api, &key, (Report::Success, None), body).await
+    take(api, &key, (PingKind::Success, None), body).await
 }
 
 async fn reported(
@@ -33,11 +33,11 @@ async fn reported(
     body: Body,
 ) -> Answer {
     let report = match (what.to_ascii_lowercase().as_str(), what.parse::<i64>()) {
-        ("start", _) => (Report::Start, None),
-        ("fail", _) => (Report::Failure, None),
-        ("log", _) => (Report::Log, None),
-        (_, Ok(0)) => (Report::Success, Some(0)),
-        (_, Ok(code)) => (Report::Failure, Some(code)),
+        ("start", _) => (PingKind::Start, None),
+        ("fail", _) => (PingKind::Failure, None),
+        ("log", _) => (PingKind::Log, None),
+        (_, Ok(0)) => (PingKind::Success, Some(0)),
+        (_, Ok(code)) => (PingKind::Failure, Some(code)),
         (_, Err(_)) => return Err(Problem::malformed(format!("the end of the path {ENDINGS}"))),
     };
     take(api, &key, report, body).await
@@ -49,7 +49,7 @@ type Answer = Result<&'static str, Problem>;
 async fn take(
     State(api): State<Api>,
     key: &str,
-    (kind, exit_code): (Report, Option<i64>),
+    (kind, exit_code): (PingKind, Option<i64>),
     body: Body,
 ) -> Answer {
     let log = end_of(body).await;

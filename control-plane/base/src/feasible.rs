@@ -20,7 +20,7 @@ use rustls_pki_types::pem::PemObject;
 /// from `stored`.
 pub fn problems(spec: &MonitorSpec, stored: Option<&MonitorSpec>) -> Vec<FieldProblem> {
     let tls = |spec: &MonitorSpec| (spec.tls.certificate.clone(), spec.tls.key.clone());
-    let mut found = heartbeat::problems(spec);
+    let mut found = heartbeat::validate_schedule(spec);
     let is_named = spec.tls.key.as_deref().is_some_and(is_reference);
     if !is_named && stored.is_none_or(|stored| tls(stored) != tls(spec)) {
         found.extend(key_problems(spec));

@@ -12,17 +12,17 @@ use std::io::{BufWriter, Write};
 
 fn main() -> Result<(), Box<dyn Error>> {
     let arguments: Vec<String> = std::env::args().skip(1).collect();
-    let [line, zone, from, until] = &arguments[..] else {
+    let [expression, zone, from, until] = &arguments[..] else {
         return Err("needs four arguments".into());
     };
-    let crontab = Crontab::parse(line, TimeZone::get(zone)?).ok_or("the line is refused")?;
-    let (mut at, until) =
+    let crontab = Crontab::parse(expression, TimeZone::get(zone)?).ok_or("the line is refused")?;
+    let (mut cursor, until) =
         (Timestamp::from_secs(from.parse()?), Timestamp::from_secs(until.parse()?));
 
     let mut out = BufWriter::new(std::io::stdout());
-    while let Some(next) = crontab.next(at).filter(|next| *next <= until) {
+    while let Some(next) = crontab.next_after(cursor).filter(|next| *next <= until) {
         writeln!(out, "{}", next.as_secs())?;
-        at = next;
+        cursor = next;
     }
     Ok(out.flush()?)
 }

@@ -5,7 +5,7 @@
 //! seconds, and the detector settings to try (`shipped` or `RATIO,CHECKS`). Prints one line of
 //! check indices for each setting.
 
-use hyperverge_control_core::latency::{Detector, Rule, Sample};
+use hyperverge_control_core::latency::{Detector, DetectorConfig, Sample};
 use hyperverge_control_core::time::TimeDelta;
 use std::error::Error;
 use std::io::Write;
@@ -15,7 +15,7 @@ fn main() -> Result<(), Box<dyn Error>> {
     let [kind, interval, settings @ ..] = &arguments[..] else {
         return Err("needs a kind and an interval".into());
     };
-    let shipped = Rule::of(
+    let default_rule = DetectorConfig::new(
         serde_json::from_value(kind.as_str().into())?,
         TimeDelta::from_secs(interval.parse()?),
     );
@@ -30,18 +30,18 @@ fn main() -> Result<(), Box<dyn Error>> {
     for setting in settings {
         let rule = match setting.split_once(',') {
             Some((ratio, checks)) => {
-                Rule { ratio: ratio.parse()?, slow_checks: checks.parse()?, ..shipped }
+                DetectorConfig { ratio: ratio.parse()?, slow_checks: checks.parse()?, ..default_rule }
             }
-            None => shipped,
+            None => default_rule,
         };
-        let (mut detector, mut known, mut reports) = (Detector::default(), None, Vec::new());
-        for (number, sample) in samples.iter().enumerate() {
+        let (mut detector, mut previous_start, mut reports) = (Detector::default(), None, Vec::new());
+        for (index, sample) in samples.iter().enumerate() {
             detector.observe(sample.clone(), &rule);
             let start = detector.slowdown(&rule).map(|slowdown| slowdown.started_at);
-            if start.is_some() && start != known {
-                reports.push(number.to_string());
+            if start.is_some() && start != previous_start {
+                reports.push(index.to_string());
             }
-            known = start;
+            previous_start = start;
         }
         writeln!(std::io::stdout(), "{}", reports.join(" "))?;
     }

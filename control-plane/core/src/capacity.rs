@@ -1,19 +1,19 @@
 //! Estimates how much disk space a retention period needs, and when the disk will fill up.
 
 /// Multiplier that accounts for row keys and partially filled database pages.
-const OVERHEAD: f64 = 1.25;
+const STORAGE_OVERHEAD: f64 = 1.25;
 /// How far ahead the forecast looks.
-const HORIZON: i64 = 10 * 365;
+const FORECAST_HORIZON_DAYS: i64 = 10 * 365;
 /// Users are notified this many days before the disk is expected to fill up.
-pub const NOTIFIED_DAYS: i64 = 14;
+pub const DISK_FULL_WARNING_DAYS: i64 = 14;
 
 /// The measured size of stored results.
 #[derive(Debug, Clone, Copy, Default, PartialEq)]
-pub struct Measured {
+pub struct StorageUsage {
     /// Daily growth of compacted results.
-    pub result_bytes_a_day: f64,
+    pub result_bytes_per_day: f64,
     /// Daily growth of the summaries of compacted results.
-    pub summary_bytes_a_day: f64,
+    pub summary_bytes_per_day: f64,
     /// Number of days of results currently stored.
     pub stored_days: i64,
     /// Space available to the database, or `None` if its disk is on another host.
@@ -24,29 +24,29 @@ pub struct Measured {
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub struct Forecast {
     /// The size of all results once the oldest reach the end of the retention.
-    pub bytes: i64,
+    pub total_bytes: i64,
     /// Days until the disk fills up, or `None` if it never will or the free space is unknown.
     pub days_until_full: Option<i64>,
 }
 
-impl Measured {
+impl StorageUsage {
     /// Returns the current daily growth, including storage overhead.
-    pub fn bytes_a_day(&self) -> i64 {
-        ((self.result_bytes_a_day + self.summary_bytes_a_day) * OVERHEAD) as i64
+    pub fn bytes_per_day(&self) -> i64 {
+        ((self.result_bytes_per_day + self.summary_bytes_per_day) * STORAGE_OVERHEAD) as i64
     }
 
     /// Forecasts disk usage if results are kept for `results_days` and summaries for `uptime_days`.
     pub fn forecast(&self, results_days: i64, uptime_days: i64) -> Forecast {
-        let after = |days: i64| {
-            let results = self.result_bytes_a_day * days.min(results_days) as f64;
-            let summaries = self.summary_bytes_a_day * days.min(uptime_days) as f64;
-            ((results + summaries) * OVERHEAD) as i64
+        let size_after = |days: i64| {
+            let results = self.result_bytes_per_day * days.min(results_days) as f64;
+            let summaries = self.summary_bytes_per_day * days.min(uptime_days) as f64;
+            ((results + summaries) * STORAGE_OVERHEAD) as i64
         };
-        let now = after(self.stored_days);
+        let current_size = size_after(self.stored_days);
         let days_until_full = self
             .free_bytes
-            .and_then(|free| (0..HORIZON).find(|days| after(self.stored_days + days) - now > free));
-        Forecast { bytes: after(results_days.max(uptime_days)), days_until_full }
+            .and_then(|free| (0..FORECAST_HORIZON_DAYS).find(|days| size_after(self.stored_days + days) - current_size > free));
+        Forecast { total_bytes: size_after(results_days.max(uptime_days)), days_until_full }
     }
 }
 
@@ -55,18 +55,18 @@ mod tests {
     use super::*;
 
     #[test]
-    fn a_disk_is_full_unless_retention_ends_the_growth_before() {
-        let measured = Measured {
-            result_bytes_a_day: 800.0,
-            summary_bytes_a_day: 80.0,
+    fn disk_fills_unless_retention_caps_growth() {
+        let usage = StorageUsage {
+            result_bytes_per_day: 800.0,
+            summary_bytes_per_day: 80.0,
             stored_days: 10,
             free_bytes: Some(22_000),
         };
-        assert_eq!(measured.bytes_a_day(), 1_100);
-        let kept = measured.forecast(90, 400);
-        assert_eq!(kept, Forecast { bytes: 130_000, days_until_full: Some(21) });
-        assert_eq!(measured.forecast(20, 30).days_until_full, None);
-        let elsewhere = Measured { free_bytes: None, ..measured };
-        assert_eq!(elsewhere.forecast(90, 400).days_until_full, None);
+        assert_eq!(usage.bytes_per_day(), 1_100);
+        let forecast = usage.forecast(90, 400);
+        assert_eq!(forecast, Forecast { total_bytes: 130_000, days_until_full: Some(21) });
+        assert_eq!(usage.forecast(20, 30).days_until_full, None);
+        let remote_disk = StorageUsage { free_bytes: None, ..usage };
+        assert_eq!(remote_disk.forecast(90, 400).days_until_full, None);
     }
 }

@@ -2,7 +2,7 @@
 //!
 //! An agent is marked as lost after [`Settings::missed_heartbeats`] missed heartbeats. No agent is
 //! marked as lost while no gateway is running (see [`listening_since`]), or for
-//! [`Settings::grace_ms`] after startup, a pause or a database outage.
+//! [`Settings::grace`] after startup, a pause or a database outage.
 //!
 //! A region is offline once all of its agents are lost or quarantined, and none has been online for
 //! [`Settings::region_offline_ms`]. It then gets a single incident of its own, rather than one per
@@ -16,30 +16,30 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::ops::Range;
 
 /// A gateway that hasn't checked in for longer than this is considered to be down.
-pub const PAUSE_MS: TimeDelta = TimeDelta::from_secs(15);
+pub const GATEWAY_TIMEOUT: TimeDelta = TimeDelta::from_secs(15);
 
 /// An ephemeral agent is revoked after being offline for this long, by which time its assignments
 /// have expired.
-pub const EPHEMERAL_MS: TimeDelta = TimeDelta::from_days(1);
+pub const EPHEMERAL_AGENT_TTL: TimeDelta = TimeDelta::from_days(1);
 
 /// A period, from `since` to `heard_at`, during which a gateway was continuously receiving
 /// heartbeats.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
-pub struct Listener {
+pub struct GatewayRun {
     pub since: Timestamp,
     pub heard_at: Timestamp,
 }
 
 /// Returns the time since which at least one gateway has been running continuously, or `now` if
 /// none is running. Runs only count as continuous if they overlap.
-pub fn listening_since(listeners: &[Listener], now: Timestamp) -> Timestamp {
+pub fn listening_since(runs: &[GatewayRun], now: Timestamp) -> Timestamp {
     // Ignore runs in the future, which mean that the clock has moved backwards.
-    let past = || listeners.iter().filter(|one| one.heard_at <= now.saturating_add(PAUSE_MS));
-    let present = past().filter(|one| now.saturating_since(one.heard_at) <= PAUSE_MS);
-    let Some(mut since) = present.map(|one| one.since).min() else { return now };
+    let valid_runs = || runs.iter().filter(|run| run.heard_at <= now.saturating_add(GATEWAY_TIMEOUT));
+    let active = valid_runs().filter(|run| now.saturating_since(run.heard_at) <= GATEWAY_TIMEOUT);
+    let Some(mut since) = active.map(|run| run.since).min() else { return now };
 
     while let Some(earlier) =
-        past().filter(|one| one.since < since && since <= one.heard_at).map(|one| one.since).min()
+        valid_runs().filter(|run| run.since < since && since <= run.heard_at).map(|run| run.since).min()
     {
         since = earlier;
     }
@@ -48,18 +48,18 @@ pub fn listening_since(listeners: &[Listener], now: Timestamp) -> Timestamp {
 
 /// Returns the periods between the first run and `now` during which no gateway was running, oldest
 /// first.
-pub fn absences(runs: &[Listener], now: Timestamp) -> Vec<Range<Timestamp>> {
-    let mut runs: Vec<&Listener> = runs.iter().filter(|run| run.since <= now).collect();
+pub fn downtime_periods(runs: &[GatewayRun], now: Timestamp) -> Vec<Range<Timestamp>> {
+    let mut runs: Vec<&GatewayRun> = runs.iter().filter(|run| run.since <= now).collect();
     runs.sort_by_key(|run| run.since);
-    let Some(mut heard_at) = runs.first().map(|run| run.heard_at) else { return Vec::new() };
+    let Some(mut covered_until) = runs.first().map(|run| run.heard_at) else { return Vec::new() };
 
-    let mut absences = Vec::new();
+    let mut downtimes = Vec::new();
     for run in runs {
-        absences.extend((heard_at < run.since).then_some(heard_at..run.since));
-        heard_at = heard_at.max(run.heard_at);
+        downtimes.extend((covered_until < run.since).then_some(covered_until..run.since));
+        covered_until = covered_until.max(run.heard_at);
     }
-    absences.extend((now - heard_at > PAUSE_MS).then_some(heard_at..now));
-    absences
+    downtimes.extend((now - covered_until > GATEWAY_TIMEOUT).then_some(covered_until..now));
+    downtimes
 }
 
 /// An organisation's agents and the open incidents about them.
@@ -68,13 +68,16 @@ pub struct Input {
     /// All agents that haven't been revoked.
     pub agents: Vec<Agent>,
     /// Regions that have an open incident for being offline.
-    pub silent: BTreeSet<RegionId>,
+    #[serde(rename = "silent")]
+pub offline_regions: BTreeSet<RegionId>,
     /// The offline regions whose incident has already been escalated to `global` scope.
     #[serde(default)]
-    pub long_silent: BTreeSet<RegionId>,
+    #[serde(rename = "long_silent")]
+pub escalated_regions: BTreeSet<RegionId>,
     /// Agents that have an open incident for being offline.
     #[serde(default)]
-    pub offline: BTreeSet<String>,
+    #[serde(rename = "offline")]
+pub offline_agents: BTreeSet<String>,
     /// The time since which a gateway has been running continuously (see [`listening_since`]).
     pub listening_since: Timestamp,
 }
@@ -90,7 +93,8 @@ pub struct Agent {
     /// Whether the agent is quarantined. Its heartbeats are then ignored, so it is never marked as
     /// lost or reconnected, but its region treats it as lost.
     #[serde(default)]
-    pub barred: bool,
+    #[serde(rename = "barred")]
+pub is_quarantined: bool,
     /// A draining agent can go offline without a notification, as long as its region has another
     /// agent.
     #[serde(default)]
@@ -103,59 +107,64 @@ pub struct Agent {
 
 impl Input {
     /// Returns `true` if the region has an agent that has connected at least once.
-    pub fn counts_on(&self, region_id: RegionId) -> bool {
+    pub fn has_known_agent(&self, region_id: RegionId) -> bool {
         let mut agents = self.agents.iter().filter(|agent| agent.region_id == region_id);
         agents.any(|agent| agent.last_heartbeat_at.is_some())
     }
 
     /// Returns the input restricted to one region, and the number of agents omitted. Keeps up to
     /// `limit` agents, most recent heartbeat first.
-    pub fn about(&self, region_id: RegionId, limit: usize) -> (Self, usize) {
+    pub fn for_region(&self, region_id: RegionId, limit: usize) -> (Self, usize) {
         let mut agents: Vec<Agent> =
             self.agents.iter().filter(|agent| agent.region_id == region_id).cloned().collect();
         agents.sort_by_key(|agent| std::cmp::Reverse(agent.last_heartbeat_at));
-        let left_out = agents.len().saturating_sub(limit);
+        let omitted = agents.len().saturating_sub(limit);
         agents.truncate(limit);
 
-        let here = |regions: &BTreeSet<RegionId>| {
+        let filter_regions = |regions: &BTreeSet<RegionId>| {
             regions.iter().filter(|region| **region == region_id).copied().collect()
         };
         let input = Self {
-            silent: here(&self.silent),
-            long_silent: here(&self.long_silent),
-            offline: self.offline.clone(),
+            offline_regions: filter_regions(&self.offline_regions),
+            escalated_regions: filter_regions(&self.escalated_regions),
+            offline_agents: self.offline_agents.clone(),
             listening_since: self.listening_since,
             agents,
         };
-        (input, left_out)
+        (input, omitted)
     }
 }
 
 /// The timeouts after which agents and regions are considered offline.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize)]
 pub struct Settings {
-    pub heartbeat_ms: TimeDelta,
-    pub missed: i64,
-    pub grace_ms: TimeDelta,
+    #[serde(rename = "heartbeat_ms")]
+pub heartbeat_interval: TimeDelta,
+    #[serde(rename = "missed")]
+pub missed_heartbeats: i64,
+    #[serde(rename = "grace_ms")]
+pub grace: TimeDelta,
     /// How long a region must be offline before an incident opens.
-    pub silence_ms: TimeDelta,
+    #[serde(rename = "silence_ms")]
+pub region_offline: TimeDelta,
     /// How long an agent or region must be offline before it gets a `global` incident.
-    #[serde(default = "offline_ms")]
-    pub offline_ms: TimeDelta,
+    #[serde(default = "default_escalation_delay")]
+    #[serde(rename = "offline_ms")]
+pub escalate_after: TimeDelta,
 }
 
-fn offline_ms() -> TimeDelta {
+fn default_escalation_delay() -> TimeDelta {
     TimeDelta::from_mins(5)
 }
 
 impl Default for Settings {
     fn default() -> Self {
         Self {
-            heartbeat_ms: TimeDelta::from_secs(10),
-            missed: 3,
-            grace_ms: TimeDelta::from_mins(1),
-            silence_ms: TimeDelta::from_mins(1),
-            offline_ms: offline_ms(),
+            heartbeat_interval: TimeDelta::from_secs(10),
+            missed_heartbeats: 3,
+            grace: TimeDelta::from_mins(1),
+            region_offline: TimeDelta::from_mins(1),
+            escalate_after: default_escalation_delay(),
         }
     }
 }
@@ -163,13 +172,13 @@ impl Default for Settings {
 impl Settings {
     /// Returns `true` if a gateway has been running long enough for missed heartbeats to be
     /// meaningful.
-    pub fn may_judge(&self, listening_since: Timestamp, now: Timestamp) -> bool {
-        now - listening_since >= self.grace_ms
+    pub fn grace_period_elapsed(&self, listening_since: Timestamp, now: Timestamp) -> bool {
+        now - listening_since >= self.grace
     }
 
     /// Returns how long after its last heartbeat an agent is marked as lost.
-    pub fn patience_ms(&self) -> TimeDelta {
-        self.heartbeat_ms * self.missed
+    pub fn heartbeat_timeout(&self) -> TimeDelta {
+        self.heartbeat_interval * self.missed_heartbeats
     }
 }
 
@@ -177,20 +186,26 @@ impl Settings {
 #[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize)]
 pub struct Plan {
     /// Agents to mark as lost, each with the time since its last heartbeat.
-    pub lost: Vec<(String, TimeDelta)>,
+    #[serde(rename = "lost")]
+pub lost_agents: Vec<(String, TimeDelta)>,
     /// Lost agents that are online again.
-    pub found: Vec<String>,
+    #[serde(rename = "found")]
+pub reconnected_agents: Vec<String>,
     /// Regions that went offline.
-    pub silent: Vec<SilentRegion>,
+    #[serde(rename = "silent")]
+pub offline_regions: Vec<OfflineRegion>,
     /// Offline regions that are online again, or have no agent left.
-    pub heard: Vec<RegionId>,
+    #[serde(rename = "heard")]
+pub recovered_regions: Vec<RegionId>,
     /// Regions that have been offline for [`Settings::escalate_after_ms`].
     #[serde(default)]
-    pub stay_silent: Vec<RegionId>,
+    #[serde(rename = "stay_silent")]
+pub escalated_regions: Vec<RegionId>,
     /// Agents that have been offline for `escalate_after_ms` while others in their region are
     /// online, each with the time of its last heartbeat.
     #[serde(default)]
-    pub stay_offline: Vec<(String, Timestamp)>,
+    #[serde(rename = "stay_offline")]
+pub offline_agents: Vec<(String, Timestamp)>,
     /// Quarantined agents that don't have an incident yet.
     #[serde(default)]
     pub quarantined: Vec<String>,
@@ -210,110 +225,112 @@ impl Plan {
 
 /// A region that went offline.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
-pub struct SilentRegion {
+pub struct OfflineRegion {
     pub region_id: RegionId,
-    pub agents: u32,
+    #[serde(rename = "agents")]
+pub agent_count: u32,
     /// Time of the latest heartbeat from any of the region's agents.
-    pub last_heard_at: Timestamp,
+    #[serde(rename = "last_heard_at")]
+pub last_heartbeat_at: Timestamp,
 }
 
 /// Plans the liveness changes at `now`. Planning again after applying them returns an empty plan.
 pub fn plan(input: &Input, settings: Settings, now: Timestamp) -> Plan {
     let mut plan = Plan::default();
-    let judging = settings.may_judge(input.listening_since, now);
+    let grace_elapsed = settings.grace_period_elapsed(input.listening_since, now);
     let mut regions: BTreeMap<RegionId, Vec<(Timestamp, bool)>> = BTreeMap::new();
 
     for agent in &input.agents {
-        let Some(heard) = agent.last_heartbeat_at else { continue };
-        if agent.barred {
-            regions.entry(agent.region_id).or_default().push((heard, true));
+        let Some(heartbeat_at) = agent.last_heartbeat_at else { continue };
+        if agent.is_quarantined {
+            regions.entry(agent.region_id).or_default().push((heartbeat_at, true));
             continue;
         }
 
-        let late = now - heard > settings.patience_ms();
+        let is_overdue = now - heartbeat_at > settings.heartbeat_timeout();
         let lost = match agent.lost_at {
-            None => judging && late,
-            Some(lost_at) => late || !heard_since(lost_at, heard, settings, now),
+            None => grace_elapsed && is_overdue,
+            Some(lost_at) => is_overdue || !has_reconnected(lost_at, heartbeat_at, settings, now),
         };
         match (agent.lost_at, lost) {
-            (None, true) => plan.lost.push((agent.id.clone(), now - heard)),
-            (Some(_), false) => plan.found.push(agent.id.clone()),
+            (None, true) => plan.lost_agents.push((agent.id.clone(), now - heartbeat_at)),
+            (Some(_), false) => plan.reconnected_agents.push(agent.id.clone()),
             _ => {}
         }
-        regions.entry(agent.region_id).or_default().push((heard, lost));
+        regions.entry(agent.region_id).or_default().push((heartbeat_at, lost));
     }
 
     for (region_id, agents) in &regions {
-        let quiet = |heard: &Timestamp| now - *heard > settings.silence_ms;
+        let has_timed_out = |heartbeat_at: &Timestamp| now - *heartbeat_at > settings.region_offline;
         let all_lost = agents.iter().all(|(_, lost)| *lost);
-        let is_old = agents.iter().all(|(heard, _)| now - *heard >= settings.offline_ms);
-        match (input.silent.contains(region_id), all_lost) {
+        let should_escalate = agents.iter().all(|(heartbeat_at, _)| now - *heartbeat_at >= settings.escalate_after);
+        match (input.offline_regions.contains(region_id), all_lost) {
             // Wait for the grace period, because agents that were lost before a control plane pause
             // may be back by now.
-            (false, true) if judging && agents.iter().all(|(heard, _)| quiet(heard)) => {
-                plan.silent.push(SilentRegion {
+            (false, true) if grace_elapsed && agents.iter().all(|(heartbeat_at, _)| has_timed_out(heartbeat_at)) => {
+                plan.offline_regions.push(OfflineRegion {
                     region_id: *region_id,
-                    agents: u32::try_from(agents.len()).unwrap_or(u32::MAX),
-                    last_heard_at: agents.iter().map(|(heard, _)| *heard).max().unwrap_or(now),
+                    agent_count: u32::try_from(agents.len()).unwrap_or(u32::MAX),
+                    last_heartbeat_at: agents.iter().map(|(heartbeat_at, _)| *heartbeat_at).max().unwrap_or(now),
                 });
-                plan.stay_silent.extend(is_old.then_some(*region_id));
+                plan.escalated_regions.extend(should_escalate.then_some(*region_id));
             }
-            (true, false) => plan.heard.push(*region_id),
-            (true, true) if judging && is_old && !input.long_silent.contains(region_id) => {
-                plan.stay_silent.push(*region_id);
+            (true, false) => plan.recovered_regions.push(*region_id),
+            (true, true) if grace_elapsed && should_escalate && !input.escalated_regions.contains(region_id) => {
+                plan.escalated_regions.push(*region_id);
             }
             _ => {}
         }
     }
 
-    offline(input, &regions, settings, now, &mut plan);
+    plan_offline_agents(input, &regions, settings, now, &mut plan);
     // Also resolve the incidents of regions that have no agents left.
-    plan.heard.extend(input.silent.iter().filter(|region| !regions.contains_key(region)));
+    plan.recovered_regions.extend(input.offline_regions.iter().filter(|region| !regions.contains_key(region)));
     plan
 }
 
 /// Plans the changes for individual agents that are offline while their region is still online.
-fn offline(
+fn plan_offline_agents(
     input: &Input,
     regions: &BTreeMap<RegionId, Vec<(Timestamp, bool)>>,
     settings: Settings,
     now: Timestamp,
     plan: &mut Plan,
 ) {
-    let judging = settings.may_judge(input.listening_since, now);
-    let mut gone: BTreeSet<&String> = input.offline.iter().collect();
+    let grace_elapsed = settings.grace_period_elapsed(input.listening_since, now);
+    let mut to_resolve: BTreeSet<&String> = input.offline_agents.iter().collect();
     for agent in &input.agents {
-        if agent.barred {
-            plan.quarantined.extend((!gone.remove(&agent.id)).then(|| agent.id.clone()));
+        if agent.is_quarantined {
+            plan.quarantined.extend((!to_resolve.remove(&agent.id)).then(|| agent.id.clone()));
             continue;
         }
 
-        let Some(heard) = agent.last_heartbeat_at else { continue };
-        let is_long = now - heard >= settings.offline_ms;
-        let goes_on = regions
+        let Some(heartbeat_at) = agent.last_heartbeat_at else { continue };
+        let has_timed_out = now - heartbeat_at >= settings.escalate_after;
+        let region_is_online = regions
             .get(&agent.region_id)
             .is_some_and(|agents| agents.iter().any(|(_, lost)| !*lost));
-        if now - heard > settings.patience_ms() {
-            gone.remove(&agent.id);
+        if now - heartbeat_at > settings.heartbeat_timeout() {
+            to_resolve.remove(&agent.id);
         }
 
-        if judging && agent.is_ephemeral && goes_on && now - heard >= EPHEMERAL_MS {
+        if grace_elapsed && agent.is_ephemeral && region_is_online && now - heartbeat_at >= EPHEMERAL_AGENT_TTL {
             plan.expired.push(agent.id.clone());
         }
-        let is_missed = !agent.is_draining && !agent.is_ephemeral;
-        if judging && is_long && is_missed && goes_on && !input.offline.contains(&agent.id) {
-            plan.stay_offline.push((agent.id.clone(), heard));
+        let is_expected_online = !agent.is_draining && !agent.is_ephemeral;
+        if grace_elapsed && has_timed_out && is_expected_online && region_is_online && !input.offline_agents.contains(&agent.id) {
+            plan.offline_agents.push((agent.id.clone(), heartbeat_at));
         }
     }
 
-    plan.back_online = gone.into_iter().cloned().collect();
+    plan.back_online = to_resolve.into_iter().cloned().collect();
 }
 
 /// Returns `true` if an agent has sent a heartbeat since it was lost. A `lost_at` far in the future
 /// means that the clock has moved backwards.
-fn heard_since(lost_at: Timestamp, heard: Timestamp, settings: Settings, now: Timestamp) -> bool {
-    let set_back = lost_at - now > settings.patience_ms();
-    heard > lost_at || (set_back && heard <= now)
+fn has_reconnected(lost_at: Timestamp, heartbeat_at: Timestamp, settings: Settings, now: Timestamp) -> bool {
+    let clock_moved_back = lost_at - now > settings.heartbeat_timeout();
+    heartbeat_at > lost_at || (clock_moved_back && heartbeat_at <= now)
 }
 
 #[cfg(test)]
@@ -324,147 +341,147 @@ mod tests {
 
     const REGION: RegionId = RegionId::from_u128(1);
 
-    fn agent(id: &str, heard: Timestamp, lost_at: Option<Timestamp>) -> Agent {
+    fn agent(id: &str, heartbeat_at: Timestamp, lost_at: Option<Timestamp>) -> Agent {
         Agent {
             id: id.into(),
             region_id: REGION,
-            last_heartbeat_at: Some(heard),
+            last_heartbeat_at: Some(heartbeat_at),
             lost_at,
-            barred: false,
+            is_quarantined: false,
             is_draining: false,
             is_ephemeral: false,
         }
     }
 
-    fn at(agents: Vec<Agent>, silent: bool, listening_since: Timestamp, now: Timestamp) -> Plan {
-        let silent = if silent { BTreeSet::from([REGION]) } else { BTreeSet::new() };
+    fn plan_at(agents: Vec<Agent>, region_is_offline: bool, listening_since: Timestamp, now: Timestamp) -> Plan {
+        let offline_regions = if region_is_offline { BTreeSet::from([REGION]) } else { BTreeSet::new() };
         plan(
-            &Input { agents, silent, listening_since, ..Input::default() },
+            &Input { agents, offline_regions, listening_since, ..Input::default() },
             Settings::default(),
             now,
         )
     }
 
     #[test]
-    fn an_agent_is_lost_after_three_heartbeats_and_its_region_offline_after_a_minute() {
+    fn missed_heartbeats_mark_agent_lost_then_region_offline() {
         let agents = vec![agent("a", ts(100_000), None), agent("b", ts(129_999), None)];
-        assert!(at(agents.clone(), false, ts(0), ts(130_000)).is_empty());
-        let plan = at(agents.clone(), false, ts(0), ts(130_001));
-        assert_eq!(plan.lost, [("a".to_owned(), ms(30_001))]);
-        assert!(plan.silent.is_empty());
-        let plan = at(agents.clone(), false, ts(0), ts(189_999));
-        assert_eq!((plan.lost.len(), plan.silent.len()), (2, 0), "they may still reconnect");
-        let plan = at(agents, false, ts(0), ts(190_000));
-        assert_eq!((plan.silent[0].agents, plan.silent[0].last_heard_at), (2, ts(129_999)));
+        assert!(plan_at(agents.clone(), false, ts(0), ts(130_000)).is_empty());
+        let plan = plan_at(agents.clone(), false, ts(0), ts(130_001));
+        assert_eq!(plan.lost_agents, [("a".to_owned(), ms(30_001))]);
+        assert!(plan.offline_regions.is_empty());
+        let plan = plan_at(agents.clone(), false, ts(0), ts(189_999));
+        assert_eq!((plan.lost_agents.len(), plan.offline_regions.len()), (2, 0), "they may still reconnect");
+        let plan = plan_at(agents, false, ts(0), ts(190_000));
+        assert_eq!((plan.offline_regions[0].agent_count, plan.offline_regions[0].last_heartbeat_at), (2, ts(129_999)));
     }
 
     #[test]
-    fn no_agent_is_lost_right_after_a_pause_of_the_control_plane() {
+    fn agents_are_not_lost_during_grace_period() {
         let agents = vec![agent("a", ts(0), None)];
-        assert!(at(agents.clone(), false, ts(1_000_000), ts(1_059_999)).is_empty());
-        assert_eq!(at(agents, false, ts(1_000_000), ts(1_060_000)).lost.len(), 1);
+        assert!(plan_at(agents.clone(), false, ts(1_000_000), ts(1_059_999)).is_empty());
+        assert_eq!(plan_at(agents, false, ts(1_000_000), ts(1_060_000)).lost_agents.len(), 1);
 
         // An agent that was lost before the pause stays lost until its next heartbeat.
         let lost = vec![agent("a", ts(0), Some(ts(5)))];
-        assert!(at(lost.clone(), true, ts(1_000_000), ts(1_000_001)).is_empty());
+        assert!(plan_at(lost.clone(), true, ts(1_000_000), ts(1_000_001)).is_empty());
         assert!(
-            at(lost, false, ts(1_000_000), ts(1_059_999)).is_empty(),
+            plan_at(lost, false, ts(1_000_000), ts(1_059_999)).is_empty(),
             "nor is its region offline"
         );
-        let found =
-            at(vec![agent("a", ts(1_000_000), Some(ts(5)))], true, ts(1_000_000), ts(1_000_001));
-        assert_eq!((found.found.len(), found.heard.len()), (1, 1));
+        let reconnected =
+            plan_at(vec![agent("a", ts(1_000_000), Some(ts(5)))], true, ts(1_000_000), ts(1_000_001));
+        assert_eq!((reconnected.reconnected_agents.len(), reconnected.recovered_regions.len()), (1, 1));
     }
 
     #[test]
-    fn overlapping_gateways_count_as_one() {
+    fn overlapping_gateway_runs_are_merged() {
         let since = |runs: &[(i64, i64)], now| {
-            let all: Vec<Listener> = runs
+            let gateway_runs: Vec<GatewayRun> = runs
                 .iter()
-                .map(|(since, heard_at)| Listener { since: ts(*since), heard_at: ts(*heard_at) })
+                .map(|(since, heard_at)| GatewayRun { since: ts(*since), heard_at: ts(*heard_at) })
                 .collect();
-            listening_since(&all, now)
+            listening_since(&gateway_runs, now)
         };
         let now = 1_000_000;
         assert_eq!(since(&[], ts(now)), ts(now), "there is no gateway");
-        assert_eq!(since(&[(500_000, now - PAUSE_MS.as_millis())], ts(now)), ts(500_000));
+        assert_eq!(since(&[(500_000, now - GATEWAY_TIMEOUT.as_millis())], ts(now)), ts(500_000));
         assert_eq!(
-            since(&[(500_000, now - PAUSE_MS.as_millis() - 1)], ts(now)),
+            since(&[(500_000, now - GATEWAY_TIMEOUT.as_millis() - 1)], ts(now)),
             ts(now),
             "the only one is offline"
         );
 
         // Each run starts before the previous run ends.
-        let relay = [(900_000, now), (700_000, 900_000), (100_000, 700_001)];
-        assert_eq!(since(&relay, ts(now)), ts(100_000));
+        let overlapping = [(900_000, now), (700_000, 900_000), (100_000, 700_001)];
+        assert_eq!(since(&overlapping, ts(now)), ts(100_000));
         assert_eq!(since(&[(900_000, now), (100_000, 899_999)], ts(now)), ts(900_000), "a gap");
         assert_eq!(since(&[(900_000, now), (100_000, now - 1)], ts(now)), ts(100_000));
 
         // After the clock moves back by an hour, earlier runs are ignored.
-        let back = now - 3_600_000;
-        assert_eq!(since(&[(500_000, now)], ts(back)), ts(back));
-        assert_eq!(since(&[(500_000, now), (back, back)], ts(back)), ts(back));
+        let hour_earlier = now - 3_600_000;
+        assert_eq!(since(&[(500_000, now)], ts(hour_earlier)), ts(hour_earlier));
+        assert_eq!(since(&[(500_000, now), (hour_earlier, hour_earlier)], ts(hour_earlier)), ts(hour_earlier));
     }
 
     #[test]
-    fn a_clock_set_back_brings_no_agent_online() {
+    fn clock_rollback_does_not_revive_lost_agent() {
         // The agent is lost at 200 s, and the clock then moves back by either 10 s or an hour.
         let lost = agent("a", ts(165_000), Some(ts(200_000)));
-        assert!(at(vec![lost], true, ts(0), ts(190_000)).is_empty());
+        assert!(plan_at(vec![lost], true, ts(0), ts(190_000)).is_empty());
 
         let hour = 3_600_000;
-        let dated = |heard| agent("a", heard, Some(ts(hour + 200_000)));
-        assert!(at(vec![dated(ts(hour + 120_000))], true, ts(0), ts(201_000)).is_empty());
-        let heard = at(vec![dated(ts(200_500))], true, ts(0), ts(201_000));
-        assert_eq!((heard.found.len(), heard.heard.len()), (1, 1), "online by the new time");
+        let with_heartbeat = |heartbeat_at| agent("a", heartbeat_at, Some(ts(hour + 200_000)));
+        assert!(plan_at(vec![with_heartbeat(ts(hour + 120_000))], true, ts(0), ts(201_000)).is_empty());
+        let reconnected = plan_at(vec![with_heartbeat(ts(200_500))], true, ts(0), ts(201_000));
+        assert_eq!((reconnected.reconnected_agents.len(), reconnected.recovered_regions.len()), (1, 1), "online by the new time");
     }
 
     #[test]
-    fn an_agent_that_never_connected_does_not_count() {
-        let never = Agent { last_heartbeat_at: None, ..agent("a", ts(0), None) };
-        assert!(at(vec![never], false, ts(0), ts(1_000_000)).is_empty());
-        assert_eq!(at(Vec::new(), true, ts(0), ts(1_000_000)).heard, [REGION]);
+    fn ignores_agent_that_never_connected() {
+        let never_connected = Agent { last_heartbeat_at: None, ..agent("a", ts(0), None) };
+        assert!(plan_at(vec![never_connected], false, ts(0), ts(1_000_000)).is_empty());
+        assert_eq!(plan_at(Vec::new(), true, ts(0), ts(1_000_000)).recovered_regions, [REGION]);
     }
 
     #[test]
-    fn a_region_whose_agents_are_quarantined_is_offline() {
-        let barred = |id| Agent { barred: true, ..agent(id, ts(100_000), None) };
+    fn region_with_only_quarantined_agents_goes_offline() {
+        let quarantined = |id| Agent { is_quarantined: true, ..agent(id, ts(100_000), None) };
         let only_quarantine = Plan { quarantined: vec!["a".to_owned()], ..Plan::default() };
         assert_eq!(
-            at(vec![barred("a")], false, ts(0), ts(100_001)),
+            plan_at(vec![quarantined("a")], false, ts(0), ts(100_001)),
             only_quarantine,
             "it is notified at once"
         );
-        assert_eq!(at(vec![barred("a")], false, ts(0), ts(160_000)), only_quarantine);
-        let plan = at(vec![barred("a")], false, ts(0), ts(160_001));
-        assert_eq!((plan.silent.len(), plan.lost.len()), (1, 0), "it is not lost");
+        assert_eq!(plan_at(vec![quarantined("a")], false, ts(0), ts(160_000)), only_quarantine);
+        let plan = plan_at(vec![quarantined("a")], false, ts(0), ts(160_001));
+        assert_eq!((plan.offline_regions.len(), plan.lost_agents.len()), (1, 0), "it is not lost");
         assert_eq!(
-            at(vec![barred("a")], true, ts(0), ts(160_001)),
+            plan_at(vec![quarantined("a")], true, ts(0), ts(160_001)),
             only_quarantine,
             "it stays offline"
         );
 
-        let beside = vec![barred("a"), agent("b", ts(160_000), None)];
+        let with_online_peer = vec![quarantined("a"), agent("b", ts(160_000), None)];
         assert_eq!(
-            at(beside.clone(), false, ts(0), ts(160_001)),
+            plan_at(with_online_peer.clone(), false, ts(0), ts(160_001)),
             only_quarantine,
             "another is online"
         );
-        assert_eq!(at(beside, true, ts(0), ts(160_001)).heard, [REGION]);
+        assert_eq!(plan_at(with_online_peer, true, ts(0), ts(160_001)).recovered_regions, [REGION]);
     }
 
     #[test]
-    fn ephemeral_and_draining_agents_leave_without_an_incident() {
-        let gone = || agent("a", ts(0), Some(ts(40_000)));
-        let beside = |left: Agent, now| at(vec![left, agent("b", now, None)], false, ts(0), now);
-        assert_eq!(beside(gone(), ts(400_000)).stay_offline.len(), 1);
-        assert!(beside(Agent { is_draining: true, ..gone() }, ts(0) + EPHEMERAL_MS).is_empty());
-        let ephemeral = Agent { is_ephemeral: true, ..gone() };
-        assert!(beside(ephemeral.clone(), ts(400_000)).is_empty());
-        assert_eq!(beside(ephemeral.clone(), ts(0) + EPHEMERAL_MS).expired, ["a"]);
-        let alone = at(vec![ephemeral], false, ts(0), ts(0) + EPHEMERAL_MS);
+    fn ephemeral_and_draining_agents_open_no_incident() {
+        let lost_agent = || agent("a", ts(0), Some(ts(40_000)));
+        let plan_with_peer = |departed: Agent, now| plan_at(vec![departed, agent("b", now, None)], false, ts(0), now);
+        assert_eq!(plan_with_peer(lost_agent(), ts(400_000)).offline_agents.len(), 1);
+        assert!(plan_with_peer(Agent { is_draining: true, ..lost_agent() }, ts(0) + EPHEMERAL_AGENT_TTL).is_empty());
+        let ephemeral = Agent { is_ephemeral: true, ..lost_agent() };
+        assert!(plan_with_peer(ephemeral.clone(), ts(400_000)).is_empty());
+        assert_eq!(plan_with_peer(ephemeral.clone(), ts(0) + EPHEMERAL_AGENT_TTL).expired, ["a"]);
+        let without_peer = plan_at(vec![ephemeral], false, ts(0), ts(0) + EPHEMERAL_AGENT_TTL);
         assert_eq!(
-            (alone.stay_silent.len(), alone.expired.len()),
+            (without_peer.escalated_regions.len(), without_peer.expired.len()),
             (1, 0),
             "the last one is missed"
         );
@@ -472,42 +489,42 @@ mod tests {
 
     proptest! {
         #[test]
-        fn planning_twice_changes_nothing(
+        fn planning_is_idempotent(
             agents in proptest::collection::vec(
                 (0u128..3, proptest::option::of(0i64..200_000), proptest::option::of(0i64..200_000), any::<bool>()), 0..8),
-            silent: [bool; 3], since in 0i64..200_000, now in 0i64..400_000,
+            is_offline: [bool; 3], since in 0i64..200_000, now in 0i64..400_000,
         ) {
             let settings = Settings::default();
             let mut input = Input {
-                agents: agents.iter().enumerate().map(|(i, (region, heard, lost, barred))| Agent {
+                agents: agents.iter().enumerate().map(|(i, (region, heartbeat_at, lost, is_quarantined))| Agent {
                     id: format!("a{i}"),
                     region_id: RegionId::from_u128(*region),
-                    last_heartbeat_at: heard.map(ts),
-                    lost_at: heard.and(lost.map(ts)),
-                    barred: *barred,
+                    last_heartbeat_at: heartbeat_at.map(ts),
+                    lost_at: heartbeat_at.and(lost.map(ts)),
+                    is_quarantined: *is_quarantined,
                     ..agent("", ts(0), None)
                 }).collect(),
-                silent: (0..3).filter(|i| silent[*i]).map(|i| RegionId::from_u128(i as u128)).collect(),
+                offline_regions: (0..3).filter(|i| is_offline[*i]).map(|i| RegionId::from_u128(i as u128)).collect(),
                 listening_since: ts(since),
                 ..Input::default()
             };
 
             let first = plan(&input, settings, ts( now));
-            input.long_silent.extend(&first.stay_silent);
-            input.offline.extend(first.stay_offline.iter().map(|(agent, _)| agent.clone()));
-            input.offline.extend(first.quarantined.iter().cloned());
-            input.offline.retain(|agent| !first.back_online.contains(agent));
+            input.escalated_regions.extend(&first.escalated_regions);
+            input.offline_agents.extend(first.offline_agents.iter().map(|(agent, _)| agent.clone()));
+            input.offline_agents.extend(first.quarantined.iter().cloned());
+            input.offline_agents.retain(|agent| !first.back_online.contains(agent));
             for agent in &mut input.agents {
-                if first.lost.iter().any(|(id, _)| *id == agent.id) {
+                if first.lost_agents.iter().any(|(id, _)| *id == agent.id) {
                     agent.lost_at = Some(ts(now));
                 }
-                if first.found.contains(&agent.id) { agent.lost_at = None; }
+                if first.reconnected_agents.contains(&agent.id) { agent.lost_at = None; }
             }
-            for region in &first.silent { input.silent.insert(region.region_id); }
-            for region in &first.heard { input.silent.remove(region); }
+            for region in &first.offline_regions { input.offline_regions.insert(region.region_id); }
+            for region in &first.recovered_regions { input.offline_regions.remove(region); }
 
             prop_assert!(plan(&input, settings, ts( now)).is_empty());
-            if now - since < settings.grace_ms.as_millis() { prop_assert!(first.lost.is_empty()); }
+            if now - since < settings.grace.as_millis() { prop_assert!(first.lost_agents.is_empty()); }
         }
     }
 }

@@ -4,17 +4,17 @@
 //! Labels select only the periods during which a monitor had those labels.
 
 use crate::ids::MonitorId;
-use crate::notification::coverage::{Identity, periods};
+use crate::notification::coverage::{MonitorIdentity, identity_periods};
 use crate::notification::{Labels, check_labels, has_labels};
 use crate::time::Timestamp;
-use crate::uptime::{ManualCorrection, joined, overlap};
+use crate::uptime::{ManualCorrection, merge_ranges, intersection};
 use hyperverge_protocol::names::{NAME_RULE, is_slug};
 use hyperverge_protocol::problem::FieldProblem;
 use std::collections::BTreeMap;
 use std::ops::Range;
 
 /// Maximum number of monitor names in a selection. Use labels to select more monitors.
-pub const NAMES: usize = 200;
+pub const MAX_MONITOR_NAMES: usize = 200;
 
 /// Selects monitors that match both the names and the labels. An empty field matches every monitor.
 #[derive(Debug, Clone, Copy)]
@@ -28,7 +28,7 @@ pub struct Selection<'a> {
 pub struct KnownMonitor {
     pub id: MonitorId,
     /// The monitor's names and labels over time, oldest first.
-    pub identities: Vec<Identity>,
+    pub identities: Vec<MonitorIdentity>,
     pub deleted_at: Option<Timestamp>,
 }
 
@@ -45,95 +45,95 @@ impl KnownMonitor {
 
 /// A monitor matched by a [`Selection`].
 #[derive(Debug, Clone)]
-pub struct Member<'a> {
+pub struct SelectedMonitor<'a> {
     pub monitor: &'a KnownMonitor,
     /// The periods during which the monitor is selected, each with its name and labels at the time.
     /// Never empty.
-    pub parts: Vec<(Range<Timestamp>, &'a Identity)>,
+    pub periods: Vec<(Range<Timestamp>, &'a MonitorIdentity)>,
 }
 
-impl<'a> Member<'a> {
+impl<'a> SelectedMonitor<'a> {
     /// Returns the monitor's name and labels in the last selected period.
-    pub fn identity(&self) -> &'a Identity {
-        self.parts[self.parts.len() - 1].1
+    pub fn latest_identity(&self) -> &'a MonitorIdentity {
+        self.periods[self.periods.len() - 1].1
     }
 
     /// Returns `true` if this monitor is selected whenever `other` is.
-    pub fn covers(&self, other: &Member<'_>) -> bool {
-        let own = self.times();
-        other.times().iter().all(|time| own.iter().any(|it| overlap(it, time) == *time))
+    pub fn covers(&self, other: &SelectedMonitor<'_>) -> bool {
+        let own_ranges = self.time_ranges();
+        other.time_ranges().iter().all(|range| own_ranges.iter().any(|own_range| intersection(own_range, range) == *range))
     }
 
     /// Groups the selected periods by the value that `label` had at the time.
-    pub fn times_by_value(&self, label: &str) -> BTreeMap<&'a str, Vec<Range<Timestamp>>> {
-        let mut times: BTreeMap<_, Vec<_>> = BTreeMap::new();
-        for (time, identity) in &self.parts {
+    pub fn ranges_by_label_value(&self, label: &str) -> BTreeMap<&'a str, Vec<Range<Timestamp>>> {
+        let mut ranges: BTreeMap<_, Vec<_>> = BTreeMap::new();
+        for (range, identity) in &self.periods {
             if let Some(value) = identity.labels.get(label) {
-                times.entry(value.as_str()).or_default().push(time.clone());
+                ranges.entry(value.as_str()).or_default().push(range.clone());
             }
         }
-        times
+        ranges
     }
 
     /// Returns the time ranges during which the monitor is selected.
-    pub fn times(&self) -> Vec<Range<Timestamp>> {
-        joined(self.parts.iter().map(|(time, _)| time.clone()).collect())
+    pub fn time_ranges(&self) -> Vec<Range<Timestamp>> {
+        merge_ranges(self.periods.iter().map(|(range, _)| range.clone()).collect())
     }
 }
 
 impl ManualCorrection {
     /// Restricts the correction to the periods in `identities` during which the monitor had
     /// `labels`.
-    pub fn while_labelled(&self, labels: &Labels, identities: &[Identity]) -> Vec<Self> {
-        let labelled = periods(identities).filter(|(_, it)| has_labels(&it.labels, labels));
-        let times = joined(labelled.map(|(period, _)| overlap(&period, &self.time)).collect());
-        times.into_iter().map(|time| Self { time, ..self.clone() }).collect()
+    pub fn restrict_to_labels(&self, labels: &Labels, identities: &[MonitorIdentity]) -> Vec<Self> {
+        let labelled = identity_periods(identities).filter(|(_, identity)| has_labels(&identity.labels, labels));
+        let ranges = merge_ranges(labelled.map(|(period, _)| intersection(&period, &self.time)).collect());
+        ranges.into_iter().map(|time| Self { time, ..self.clone() }).collect()
     }
 }
 
 impl Selection<'_> {
     /// Returns the monitors that match at any time within `range`.
-    pub fn members<'a>(
+    pub fn select<'a>(
         &self,
-        known: &'a [KnownMonitor],
+        monitors: &'a [KnownMonitor],
         range: &Range<Timestamp>,
-    ) -> Vec<Member<'a>> {
-        let member = |monitor: &'a KnownMonitor| {
+    ) -> Vec<SelectedMonitor<'a>> {
+        let select_monitor = |monitor: &'a KnownMonitor| {
             let name = monitor.name()?;
             if !self.monitors.is_empty() && !self.monitors.contains(name) {
                 return None;
             }
 
-            let life = range.start..monitor.deleted_at.map_or(range.end, |at| at.min(range.end));
-            let parts = periods(&monitor.identities)
-                .map(|(period, identity)| (overlap(&period, &life), identity))
-                .filter(|(time, it)| !time.is_empty() && has_labels(&it.labels, self.labels));
-            Some(Member { monitor, parts: parts.collect() }).filter(|it| !it.parts.is_empty())
+            let lifetime = range.start..monitor.deleted_at.map_or(range.end, |at| at.min(range.end));
+            let matching_periods = identity_periods(&monitor.identities)
+                .map(|(period, identity)| (intersection(&period, &lifetime), identity))
+                .filter(|(period, identity)| !period.is_empty() && has_labels(&identity.labels, self.labels));
+            Some(SelectedMonitor { monitor, periods: matching_periods.collect() }).filter(|selected| !selected.periods.is_empty())
         };
-        known.iter().filter_map(member).collect()
+        monitors.iter().filter_map(select_monitor).collect()
     }
 
     /// Returns all validation errors. This doesn't check that the monitors exist.
-    pub fn check(&self) -> Vec<FieldProblem> {
+    pub fn validate(&self) -> Vec<FieldProblem> {
         let mut problems = check_labels(self.labels, "labels");
-        if self.monitors.len() > NAMES {
-            let rule = format!("must be at most {NAMES} monitors; use a label for more");
+        if self.monitors.len() > MAX_MONITOR_NAMES {
+            let rule = format!("must be at most {MAX_MONITOR_NAMES} monitors; use a label for more");
             problems.push(FieldProblem::new("monitors", rule));
         }
 
-        let wrong = self.monitors.iter().take(NAMES).enumerate().filter(|(_, it)| !is_slug(it));
+        let invalid = self.monitors.iter().take(MAX_MONITOR_NAMES).enumerate().filter(|(_, name)| !is_slug(name));
         problems
-            .extend(wrong.map(|(at, _)| FieldProblem::new(format!("monitors[{at}]"), NAME_RULE)));
+            .extend(invalid.map(|(index, _)| FieldProblem::new(format!("monitors[{index}]"), NAME_RULE)));
         problems
     }
 
     /// Like [`Self::validate`], but also rejects an empty selection.
-    pub fn check_required(&self) -> Vec<FieldProblem> {
+    pub fn validate_non_empty(&self) -> Vec<FieldProblem> {
         match self.monitors.is_empty() && self.labels.is_empty() {
             true => {
                 vec![FieldProblem::new("monitors", "must name a monitor, unless `labels` is set")]
             }
-            false => self.check(),
+            false => self.validate(),
         }
     }
 }

@@ -3,7 +3,7 @@
 use crate::time::{Micros, TimeDelta, Timestamp};
 
 /// Formats a time as `2026-01-02 03:04:05 UTC`.
-pub fn utc(ms: Timestamp) -> String {
+pub fn format_utc(ms: Timestamp) -> String {
     hyperverge_protocol::date::utc(ms.as_millis()).strftime("%Y-%m-%d %H:%M:%S UTC").to_string()
 }
 
@@ -13,7 +13,7 @@ pub fn rfc3339(at: Timestamp) -> String {
 }
 
 /// Formats a duration using its two largest units, such as `45s`, `12m 5s`, `3h 20m` or `2d 4h`.
-pub fn elapsed(ms: TimeDelta) -> String {
+pub fn format_elapsed(ms: TimeDelta) -> String {
     let seconds = ms.as_secs().max(0);
     let parts = [
         (seconds / 86_400, "d"),
@@ -23,18 +23,18 @@ pub fn elapsed(ms: TimeDelta) -> String {
     ];
 
     let largest = parts.iter().position(|(count, _)| *count > 0).unwrap_or(3);
-    let words: Vec<String> = parts[largest..]
+    let formatted: Vec<String> = parts[largest..]
         .iter()
         .take(2)
         .filter(|(count, unit)| *count > 0 || largest == 3 && *unit == "s")
         .map(|(count, unit)| format!("{count}{unit}"))
         .collect();
-    words.join(" ")
+    formatted.join(" ")
 }
 
 /// Formats a response time given in microseconds, such as `0.4 ms`, `80 ms` or `2.6 s`.
-pub fn latency(us: Micros) -> String {
-    let us = us.as_micros();
+pub fn format_latency(micros: Micros) -> String {
+    let us = micros.as_micros();
     match us {
         ..9_950 => format!("{:.1} ms", us as f64 / 1e3),
         9_950..999_500 => format!("{:.0} ms", us as f64 / 1e3),
@@ -44,9 +44,9 @@ pub fn latency(us: Micros) -> String {
 
 /// Formats a fraction as a percentage, such as `99.95%`. Rounds down, so that `100%` is only shown
 /// when it is exact.
-pub fn percent(share: f64, decimals: u8) -> String {
+pub fn format_percent(fraction: f64, decimals: u8) -> String {
     let scale = 10f64.powi(decimals.into());
-    let percent = (share * 100.0 * scale + 1e-6).floor() / scale;
+    let percent = (fraction * 100.0 * scale + 1e-6).floor() / scale;
     if percent >= 100.0 { "100%".to_owned() } else { format!("{percent:.*}%", decimals.into()) }
 }
 
@@ -55,8 +55,8 @@ mod tests {
     use super::*;
 
     #[test]
-    fn spans_in_two_units() {
-        for (ms, text) in [
+    fn elapsed_uses_two_largest_units() {
+        for (ms, expected) in [
             (0, "0s"),
             (999, "0s"),
             (1_000, "1s"),
@@ -69,7 +69,7 @@ mod tests {
             (90_061_000, "1d 1h"),
             (-5, "0s"),
         ] {
-            assert_eq!(elapsed(TimeDelta::from_millis(ms)), text);
+            assert_eq!(format_elapsed(TimeDelta::from_millis(ms)), expected);
         }
     }
 }

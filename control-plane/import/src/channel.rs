@@ -66,7 +66,7 @@ impl Channel {
                 |(name, text): (&&str, &String)| field.contains(name) && has_variable(text);
             self.has_variables && self.config.iter().any(has_it)
         };
-        let problems = ChannelConfig::read(kind, json!(self.config)).err().unwrap_or_default();
+        let problems = ChannelConfig::parse(kind, json!(self.config)).err().unwrap_or_default();
         match problems.iter().find(|problem| !waits(&problem.field)) {
             Some(problem) => Err(format!("its channel: `{}` {}", problem.field, problem.rule)),
             None => Ok(()),

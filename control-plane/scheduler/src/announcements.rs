@@ -4,7 +4,7 @@ use hyperverge_control_base::clock;
 use hyperverge_control_core::ids::StatusPostId;
 use hyperverge_control_core::status_page::PageKey;
 use hyperverge_control_core::status_page::announcement::{
-    AHEAD_MS, Occurrence, Step, Window, steps, withdrawal,
+    MAX_LEAD_TIME, Occurrence, AnnouncementChange, RecurringWindow, plan_changes, withdrawal_update,
 };
 use hyperverge_control_core::time::Timestamp;
 use hyperverge_control_services::shared::Shared;
@@ -39,35 +39,35 @@ pub async fn round(shared: &Shared) -> Result<(), StoreError> {
     Ok(())
 }
 
-async fn due(tx: &mut Tx, key: PageKey, stored: &StoredPage) -> Result<Vec<Step>, StoreError> {
+async fn due(tx: &mut Tx, key: PageKey, stored: &StoredPage) -> Result<Vec<AnnouncementChange>, StoreError> {
     let (organisation, now) = (key.organisation_id, tx.now().await?);
-    let ahead = now..now + AHEAD_MS;
+    let ahead = now..now + MAX_LEAD_TIME;
     let windows = announcements::windows(tx, organisation, now).await?.into_iter();
-    let windows: Vec<Window> =
-        windows.map(|it| Window { times: it.times(&ahead), suppression: it.suppression }).collect();
+    let windows: Vec<RecurringWindow> =
+        windows.map(|it| RecurringWindow { occurrence_times: it.times(&ahead), suppression: it.suppression }).collect();
 
-    let ids = monitors::ids_of(tx, organisation, Vec::from_iter(stored.page.monitors())).await?;
+    let ids = monitors::ids_of(tx, organisation, Vec::from_iter(stored.page.monitor_names())).await?;
     let specs = monitors::newest_specs(tx, organisation, ids.into_values().collect()).await?;
     let labels = specs.into_values().map(|spec| (spec.name, spec.labels)).collect();
 
     let announced = announcements::of_page(tx, key).await?;
-    Ok(steps(&stored.page, &labels, &windows, &announced, now))
+    Ok(plan_changes(&stored.page, &labels, &windows, &announced, now))
 }
 
-async fn apply(tx: &mut Tx, key: PageKey, step: Step) -> Result<(), StoreError> {
+async fn apply(tx: &mut Tx, key: PageKey, step: AnnouncementChange) -> Result<(), StoreError> {
     let (organisation, now) = (key.organisation_id, tx.now().await?);
     match step {
-        Step::Announce(one) => announce(tx, key, &one, now).await,
-        Step::Revise(one) => {
+        AnnouncementChange::Announce(one) => announce(tx, key, &one, now).await,
+        AnnouncementChange::Revise(one) => {
             let id = announcements::revise(tx, key, &one).await?;
             let Some(mut row) = post(tx, key, id).await? else { return Ok(()) };
-            row.post.title = one.title; row.post.parts = one.parts;
+            row.post.title = one.title; row.post.components = one.components;
             row.revise(now);
             STATUS_POSTS.update(tx, organisation, &row).await
         }
-        Step::Move(time, one) => {
+        AnnouncementChange::Reschedule(time, one) => {
             let id = announcements::remove(tx, key, &time).await?;
-            let is_open = |row: &StoredPost| row.post.over_at(now).is_none();
+            let is_open = |row: &StoredPost| row.post.ended_at(now).is_none();
             // If the post is no longer open, the next run announces the new time in a new post.
             let Some(mut row) = post(tx, key, id).await?.filter(is_open) else { return Ok(()) };
             announcements::add(tx, key, &one, row.post.id).await?;
@@ -78,10 +78,10 @@ async fn apply(tx: &mut Tx, key: PageKey, step: Step) -> Result<(), StoreError> 
             row.revise(now);
             STATUS_POSTS.update(tx, organisation, &row).await
         }
-        Step::Withdraw(time) => {
+        AnnouncementChange::Withdraw(time) => {
             let id = announcements::remove(tx, key, &time).await?;
             let Some(mut row) = post(tx, key, id).await? else { return Ok(()) };
-            let Some(update) = withdrawal(&row.post, now) else { return Ok(()) };
+            let Some(update) = withdrawal_update(&row.post, now) else { return Ok(()) };
             let about = (key.page_id, row.post.id);
             status_subscribers::tell(tx, organisation, about, update.at, now).await?;
             row.post.updates.push(update);
@@ -90,7 +90,7 @@ async fn apply(tx: &mut Tx, key: PageKey, step: Step) -> Result<(), StoreError> 
         }
         // Delete routine posts. A page shows a limited number of posts, so nightly maintenance
         // would otherwise push out its incidents.
-        Step::Forget(time) => {
+        AnnouncementChange::Expire(time) => {
             let id = announcements::remove(tx, key, &time).await?;
             let is_routine = |row: &StoredPost| {
                 row.post.updates.len() <= 1 && row.post.ends_at == Some(time.end)
@@ -109,7 +109,7 @@ async fn announce(
 ) -> Result<(), StoreError> {
     let (PageKey { organisation_id, page_id }, id) = (key, clock::new_id());
     announcements::add(tx, key, one, id).await?;
-    let post = one.post(id, now);
+    let post = one.to_post(id, now);
     let row = StoredPost {
         page_id,
         incident_id: None,

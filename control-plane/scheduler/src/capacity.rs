@@ -1,7 +1,7 @@
 //! Warns users several days before the database runs out of disk space.
 
 use crate::table::CAPACITY;
-use hyperverge_control_core::capacity::Measured;
+use hyperverge_control_core::capacity::StorageUsage;
 use hyperverge_control_core::ids::ProcessId;
 use hyperverge_control_core::incident::disk;
 use hyperverge_control_core::subject::SubjectKind;
@@ -31,7 +31,7 @@ pub async fn round(shared: &Shared, holder: ProcessId) -> Result<(), StoreError>
 async fn notify(
     shared: &Shared,
     holder: ProcessId,
-    measured: &Measured,
+    measured: &StorageUsage,
     days: Option<i64>,
 ) -> Result<(), StoreError> {
     let mut tx = shared.store.begin().await?;
@@ -44,7 +44,7 @@ async fn notify(
     let subject = Subject { kind, id: NAME.to_owned(), name: NAME.to_owned() };
     let condition = |open: Option<&_>| disk::condition(open, days, measured.free_bytes, now);
     let evidence =
-        json!({ "bytes_a_day": measured.bytes_a_day(), "free_bytes": measured.free_bytes });
+        json!({ "bytes_a_day": measured.bytes_per_day(), "free_bytes": measured.free_bytes });
     let (change, _) =
         incidents::follow(&mut tx, organisation, &subject, condition, evidence, now).await?;
     tx.commit().await?;

@@ -9,7 +9,7 @@ use async_trait::async_trait;
 use hyperverge_control_core::correlation::Verdict;
 use hyperverge_control_core::ids::{MonitorId, OrganisationId};
 use hyperverge_control_core::incident::Track;
-use hyperverge_control_core::incident::certificate::{Input, Warned, plan};
+use hyperverge_control_core::incident::certificate::{Input, WarningState, plan};
 use hyperverge_control_core::subject::SubjectKind;
 use hyperverge_control_services::evaluation::EvaluationSummary;
 use hyperverge_control_services::shared::Shared;
@@ -64,7 +64,7 @@ pub async fn round(shared: &Shared, cursor: &mut MonitorKey) -> Result<bool, Sto
 /// A planned change to a monitor's certificate warning.
 struct MonitorChange {
     monitor_id: MonitorId,
-    warned: Option<Warned>,
+    warned: Option<WarningState>,
     incident: Option<NewChange>,
 }
 
@@ -114,16 +114,16 @@ async fn decide(
 
         let (incident, open) = open.remove(&monitor_id.to_string()).unzip();
         let seats =
-            watched.iter().filter(|it| it.monitor_id == monitor_id).flat_map(|it| &it.seats);
+            watched.iter().filter(|it| it.monitor_id == monitor_id).flat_map(|it| &it.regions);
         let input = Input {
-            voters: seats.filter(|it| it.no_vote.is_none()).map(|it| it.region.clone()).collect(),
+            voters: seats.filter(|it| it.vote_exclusion.is_none()).map(|it| it.region.clone()).collect(),
             spec,
-            is_on,
-            seen: seen.remove(&monitor_id).unwrap_or_default(),
-            warned,
-            open: open.as_ref(),
+            is_enabled: is_on,
+            certificates: seen.remove(&monitor_id).unwrap_or_default(),
+            warning_state: warned,
+            open_incident: open.as_ref(),
             is_down: verdicts.get(&monitor_id).is_some_and(|state| state.verdict == Verdict::Down),
-            group_wait_ms: settings.correlator.group_wait_ms(),
+            group_wait: settings.correlator.group_wait_ms(),
         };
 
         let plan = plan(&input, now);
@@ -135,8 +135,8 @@ async fn decide(
             evidence: json!({ "recorded": true }),
             recovered_at: None,
         });
-        if incident.is_some() || plan.warned != Some(warned) {
-            changed.push(MonitorChange { monitor_id, warned: plan.warned, incident });
+        if incident.is_some() || plan.warning_state != Some(warned) {
+            changed.push(MonitorChange { monitor_id, warned: plan.warning_state, incident });
         }
     }
     Ok(changed)

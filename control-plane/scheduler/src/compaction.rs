@@ -13,7 +13,7 @@ use async_trait::async_trait;
 use hyperverge_control_core::correlation::Thresholds;
 use hyperverge_control_core::ids::{MonitorId, OrganisationId, ProcessId};
 use hyperverge_control_core::time::TimeDelta;
-use hyperverge_control_core::uptime::{VerdictChange, rebuild};
+use hyperverge_control_core::uptime::{VerdictChange, reconstruct_changes};
 use hyperverge_control_services::shared::Shared;
 use hyperverge_control_store::compaction::{self, PackedChecks};
 use hyperverge_control_store::leases::{self, Lease};
@@ -187,8 +187,8 @@ async fn earlier_verdicts(
     let now = tx.now().await?;
     let revisions = history::revisions(tx, organisation_id, monitor_id, now).await?;
     let Some(newest) = revisions.last() else { return Ok(Vec::new()) };
-    let gap_ms = Thresholds::of(&newest.spec).stale_after_ms;
+    let gap_ms = Thresholds::from_spec(&newest.spec).stale_after;
     let watched = results::watched(tx, organisation_id, monitor_id, gap_ms).await?;
     let incidents = uptime::past_incidents(tx, organisation_id, monitor_id).await?;
-    Ok(rebuild(&watched, &incidents))
+    Ok(reconstruct_changes(&watched, &incidents))
 }

@@ -5,14 +5,14 @@ use crate::table::OBJECTIVES;
 use hyperverge_api_types::{ErrorBudget, ObjectiveState, Timestamp as ApiTimestamp};
 use hyperverge_control_base::clock;
 use hyperverge_control_core::ids::{ChannelId, IncidentId, ObjectiveId, OrganisationId};
-use hyperverge_control_core::incident::{Condition, Open};
-use hyperverge_control_core::objective::burn::{self, LOOK_BACK_MS, RULES};
-use hyperverge_control_core::objective::{Budget, ObjectivePast, ObjectiveSpec, incident};
+use hyperverge_control_core::incident::{Condition, OpenIncident};
+use hyperverge_control_core::objective::burn::{self, MAX_BURN_WINDOW, RULES};
+use hyperverge_control_core::objective::{Budget, ObjectiveHistory, ObjectiveSpec, incident};
 use hyperverge_control_core::paging::RecipientResolver;
 use hyperverge_control_core::selection::KnownMonitor;
 use hyperverge_control_core::subject::SubjectKind;
 use hyperverge_control_core::time::{TimeDelta, Timestamp};
-use hyperverge_control_core::time_text::elapsed;
+use hyperverge_control_core::time_text::format_elapsed;
 use hyperverge_control_services::objectives::{Audience, past};
 use hyperverge_control_services::shared::Shared;
 use hyperverge_control_store::incidents::{self, Subject};
@@ -50,13 +50,13 @@ async fn update(shared: &Shared, organisation: OrganisationId) -> Result<(), Sto
         };
         if all.iter().all(|it| it.id != id) {
             let name = &open.subject_name;
-            follow(&mut tx, organisation, (id, name), None, |it| incident::deleted(name, it))
+            follow(&mut tx, organisation, (id, name), None, |it| incident::deleted_condition(name, it))
                 .await?;
         }
     }
     tx.commit().await?;
 
-    let start = |it: &StoredObjective| it.spec.range(now).start.min(now - LOOK_BACK_MS);
+    let start = |it: &StoredObjective| it.spec.range(now).start.min(now - MAX_BURN_WINDOW);
     let since = all.iter().map(start).min().unwrap_or(now);
     let known = pasts::known(&mut shared.store.read().await?, organisation, since).await?;
     let recipients =
@@ -78,8 +78,8 @@ async fn update(shared: &Shared, organisation: OrganisationId) -> Result<(), Sto
         let Some(mut tx) = leased(shared, organisation).await? else { return Ok(()) };
         for (objective, (past, spared)) in some.iter().zip(&found) {
             let StoredObjective { id, spec, .. } = objective;
-            let budget = Budget::of(&past.corrected, spec.target, &spec.range(now), now);
-            let condition = |open: Option<&Open>| {
+            let budget = Budget::from_timeline(&past.corrected, spec.target, &spec.range(now), now);
+            let condition = |open: Option<&OpenIncident>| {
                 incident::condition((spec, &budget), (past, spared), open, now)
             };
             let mut state = state(spec, past, &budget, now);
@@ -102,18 +102,18 @@ async fn read(
     spec: &ObjectiveSpec,
     (known, recipients): (&[KnownMonitor], &RecipientResolver),
     range: &Range<Timestamp>,
-) -> Result<(ObjectivePast, BTreeSet<ChannelId>), StoreError> {
+) -> Result<(ObjectiveHistory, BTreeSet<ChannelId>), StoreError> {
     let (members, mut audience) =
-        (spec.selection().members(known, range), Audience::of(spec, recipients));
+        (spec.selection().select(known, range), Audience::of(spec, recipients));
     let whole =
         past(&shared.store, organisation, (spec, &members), range, Some(&mut audience)).await?;
 
-    let (mut spared, recent) = (BTreeSet::new(), range.end - LOOK_BACK_MS..range.end);
-    let informed = if whole.alerts(spec, range.end) { audience.informed() } else { Vec::new() };
+    let (mut spared, recent) = (BTreeSet::new(), range.end - MAX_BURN_WINDOW..range.end);
+    let informed = if whole.should_alert(spec, range.end) { audience.informed() } else { Vec::new() };
     for (channel, mut alone) in informed {
         let own =
             past(&shared.store, organisation, (spec, &members), &recent, Some(&mut alone)).await?;
-        spared.extend((!own.alerts(spec, range.end)).then_some(channel));
+        spared.extend((!own.should_alert(spec, range.end)).then_some(channel));
     }
     Ok((whole, spared))
 }
@@ -128,23 +128,23 @@ async fn leased(shared: &Shared, organisation: OrganisationId) -> Result<Option<
 
 fn state(
     spec: &ObjectiveSpec,
-    past: &ObjectivePast,
+    past: &ObjectiveHistory,
     budget: &Budget,
     now: Timestamp,
 ) -> ObjectiveState {
     let window = spec.range(now);
-    let rate = |ms| (elapsed(ms), burn::rate(&past.corrected, spec.target, ms, now));
+    let rate = |ms| (format_elapsed(ms), burn::burn_rate(&past.corrected, spec.target, ms, now));
     ObjectiveState {
         at: ApiTimestamp::from(now),
         from: ApiTimestamp::from(window.start),
         to: ApiTimestamp::from(window.end),
         budget: ErrorBudget {
-            status: budget.present_status(past.corrected.at(now - TimeDelta::MILLISECOND)).into(),
-            ..ErrorBudget::new(budget, past.measured.spent(window.start..now).uptime())
+            status: budget.current_status(past.corrected.state_at(now - TimeDelta::MILLISECOND)).into(),
+            ..ErrorBudget::new(budget, past.measured.time_spent(window.start..now).uptime())
         },
-        curve: budget.curve(&past.corrected, &(window.start..now)),
-        burn_rates: RULES.map(|rule| rate(rule.window_ms)).into(),
-        monitors: past.monitors,
+        curve: budget.burn_down_curve(&past.corrected, &(window.start..now)),
+        burn_rates: RULES.map(|rule| rate(rule.window)).into(),
+        monitors: past.monitor_count,
         monitors_without_data: past.monitors_without_data,
         incident: None,
     }
@@ -156,7 +156,7 @@ async fn follow(
     organisation: OrganisationId,
     (id, name): (ObjectiveId, &str),
     state: Option<&ObjectiveState>,
-    condition: impl FnOnce(Option<&Open>) -> Condition,
+    condition: impl FnOnce(Option<&OpenIncident>) -> Condition,
 ) -> Result<Option<IncidentId>, StoreError> {
     let subject = Subject { kind: KIND, id: id.to_string(), name: name.to_owned() };
     let (evidence, now) = (serde_json::json!({ "recorded": state }), tx.now().await?);

@@ -58,11 +58,11 @@ pub async fn round(shared: &Shared) -> Result<(), StoreError> {
         let sent = match result {
             Ok(Ok(AttemptResult::Accepted)) => Ok(now),
             Ok(Ok(
-                AttemptResult::Rejected { why }
-                | AttemptResult::Undeliverable { why }
-                | AttemptResult::Gone { why },
+                AttemptResult::Rejected { error: why }
+                | AttemptResult::Undeliverable { error: why }
+                | AttemptResult::Gone { error: why },
             )) => Err((why, None)),
-            Ok(Ok(AttemptResult::Failed { why, .. } | AttemptResult::Unknown { why })) => {
+            Ok(Ok(AttemptResult::Failed { error: why, .. } | AttemptResult::Unknown { error: why })) => {
                 retry(why)
             }
             Ok(Err(error)) => retry(error.to_string()),
@@ -85,7 +85,7 @@ async fn attempt(
         .get(&mut shared.store.read().await?, organisation, mail.schedule_id)
         .await?;
     let Some(schedule) = schedule.filter(|it| it.spec.to.contains(&mail.recipient)) else {
-        return Ok(AttemptResult::Gone { why: "the recipient was removed".to_owned() });
+        return Ok(AttemptResult::Gone { error: "the recipient was removed".to_owned() });
     };
 
     let key = (schedule.id, schedule.revision, mail.period.clone());
@@ -99,7 +99,7 @@ async fn attempt(
 
     if letter.bytes() > REPORT_MAIL_BYTES {
         let why = "the report is too large for a mail; select fewer monitors".to_owned();
-        return Ok(AttemptResult::Rejected { why });
+        return Ok(AttemptResult::Rejected { error: why });
     }
     last.insert((key, letter)).1.send(shared, mail).await
 }

@@ -6,7 +6,7 @@ use crate::task::{Backlog, Outcome, Process, Worker};
 use async_trait::async_trait;
 use hyperverge_control_core::ids::OrganisationId;
 use hyperverge_control_core::incident::secret::{StaleSecret, condition};
-use hyperverge_control_core::secrets::source::{Manager, SecretSource};
+use hyperverge_control_core::secrets::source::{SecretManagerKind, SecretSource};
 use hyperverge_control_core::subject::SubjectKind;
 use hyperverge_control_services::secrets::{Managers, RenewError, renew_owners};
 use hyperverge_control_services::shared::Shared;
@@ -128,14 +128,14 @@ async fn store(
 async fn warn(shared: &Shared, organisation: OrganisationId) -> Result<(), StoreError> {
     let mut tx = shared.store.begin().await?;
     let (secrets, now) = (named_secrets::managed(&mut tx, organisation).await?, tx.now().await?);
-    for &manager in Manager::VARIANTS {
+    for &manager in SecretManagerKind::VARIANTS {
         let own = secrets.iter().filter(|secret| source(secret).is_some_and(|parsed| parsed.manager == manager));
         let refreshed_at = own.clone().filter_map(|it| it.refreshed_at).max();
         let stale = |it: &StoredSecret| {
             Some(StaleSecret {
                 name: it.name.clone(),
                 since: it.failing_since?,
-                why: it.failure.clone()?,
+                error: it.failure.clone()?,
             })
         };
         let stale: Vec<_> = own.filter_map(stale).collect();

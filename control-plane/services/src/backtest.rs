@@ -3,7 +3,7 @@
 //! The caller waits for the result, so every query is bounded.
 
 use crate::limits::{BACKTEST_INCIDENTS, BACKTEST_MISSED, BACKTEST_RESULTS};
-use hyperverge_control_core::backtest::{Outage, Question, Report, report};
+use hyperverge_control_core::backtest::{Outage, BacktestParams, Report, build_report};
 use hyperverge_control_core::ids::{MonitorId, OrganisationId};
 use hyperverge_control_core::time::TimeDelta;
 use hyperverge_control_store::history::{self, Depth, Span};
@@ -25,7 +25,7 @@ pub async fn backtest(
     mut tx: Tx,
     organisation_id: OrganisationId,
     monitor_id: MonitorId,
-    question: Question,
+    question: BacktestParams,
 ) -> Result<Report, BacktestError> {
     let from = question.from.saturating_sub(run_up(&question));
     let span = Span { organisation_id, monitor_id, from, until: question.until };
@@ -40,11 +40,11 @@ pub async fn backtest(
     let sent: Vec<Outage> = history::outages(&mut tx, asked, BACKTEST_INCIDENTS).await?;
     drop(tx);
 
-    let answer = tokio::task::spawn_blocking(move || report(&question, &history, sent, read));
+    let answer = tokio::task::spawn_blocking(move || build_report(&question, &history, sent, read));
     Ok(answer.await?)
 }
 
 /// Returns how far before the requested range results can still affect the monitor's state.
-fn run_up(question: &Question) -> TimeDelta {
-    history::run_up(&question.proposed).max(history::run_up(&question.present))
+fn run_up(question: &BacktestParams) -> TimeDelta {
+    history::run_up(&question.proposed).max(history::run_up(&question.current))
 }

@@ -17,8 +17,8 @@
 
 use crate::limits::UNSENT_PRINTED;
 use hyperverge_control_base::keys::{KeyKind, KeyState};
-use hyperverge_control_core::incident::fleet::is_absence;
-use hyperverge_control_core::incident::{Closing, Ending};
+use hyperverge_control_core::incident::fleet::is_offline_cause;
+use hyperverge_control_core::incident::{Resolution, ClosureReason};
 use hyperverge_control_core::subject::SubjectKind;
 use hyperverge_control_core::time::Timestamp;
 use hyperverge_control_services::evaluation;
@@ -91,7 +91,7 @@ async fn end(
         let Some(monitor) = monitors::get(tx, organisation_id, monitor_id).await? else {
             return Ok(());
         };
-        let ending = Ending::Restored;
+        let ending = ClosureReason::BackupRestored;
         evaluation::end(tx, organisation_id, monitor_id, &monitor.spec, ending, now).await?;
         return Ok(());
     }
@@ -101,7 +101,7 @@ async fn end(
     };
     // Agent trust is re-evaluated continuously, so an incident for a distrusted agent resolves on
     // its own.
-    if !is_absence(incident.cause.as_deref()) {
+    if !is_offline_cause(incident.cause.as_deref()) {
         return Ok(());
     }
 
@@ -113,7 +113,7 @@ async fn end(
     };
     let summary = format!("{name} was restored from a backup while its incident was open");
     let restored =
-        |_: Option<&_>| Closing::new(summary, "a backup was restored").because(Ending::Restored);
-    let evidence = serde_json::json!({ "ending": Ending::Restored });
+        |_: Option<&_>| Resolution::for_warning(summary, "a backup was restored").resolve_without_recovery(ClosureReason::BackupRestored);
+    let evidence = serde_json::json!({ "ending": ClosureReason::BackupRestored });
     incidents::follow(tx, organisation_id, &subject, restored, evidence, now).await.map(drop)
 }

@@ -19,7 +19,7 @@ mod writing;
 use crate::limits::PAST_PLAN_BYTES;
 use anyhow::{Context, Result, ensure};
 use futures_util::StreamExt;
-use hyperverge_control_core::generated::PastPlan;
+use hyperverge_control_core::generated::HistoryPlan;
 use hyperverge_control_store::{Store, generated, organisations};
 use std::fs::File;
 use std::io::{Read, Write};
@@ -60,11 +60,11 @@ pub async fn generate(store: &Store, plan: &Path, log: Option<&Path>) -> Result<
     Ok(checks)
 }
 
-fn read_plan(path: &Path) -> Result<PastPlan> {
+fn read_plan(path: &Path) -> Result<HistoryPlan> {
     let mut text = Vec::new();
     File::open(path)?.take(PAST_PLAN_BYTES + 1).read_to_end(&mut text)?;
     ensure!(text.len() as u64 <= PAST_PLAN_BYTES, "must have at most {PAST_PLAN_BYTES} bytes");
-    let plan: PastPlan = serde_json::from_slice(&text)?;
+    let plan: HistoryPlan = serde_json::from_slice(&text)?;
     plan.validate()?;
     Ok(plan)
 }

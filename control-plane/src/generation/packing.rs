@@ -1,9 +1,9 @@
 //! Generates a monitor's checks and packs them into daily segments.
 
 use super::subject::Subject;
-use hyperverge_control_core::latency::{Baseline, Rule, Slowdown};
+use hyperverge_control_core::latency::{Baseline, DetectorConfig, Slowdown};
 use hyperverge_control_core::results::NewResult;
-use hyperverge_control_core::series::{DAY_US, Day, StoredCheck, day_of};
+use hyperverge_control_core::series::{DAY_US, DaySegment, StoredCheck, epoch_day};
 use hyperverge_control_core::time::{TimeDelta, Timestamp};
 use hyperverge_control_store::segments::PackedDay;
 use hyperverge_protocol::monitor::Kind;
@@ -44,23 +44,23 @@ pub(super) fn pack(subject: Subject, is_logged: bool) -> PackedMonitor {
     for (_, generator) in &subject.series {
         let interval_ms =
             generator.periods.last().map_or(TimeDelta::ZERO, |period| period.slots.interval_ms);
-        let rule = Rule { spacing_ms: LEARNING_SPACING_MS, ..Rule::of(Kind::Http, interval_ms) };
+        let rule = DetectorConfig { sample_spacing: LEARNING_SPACING_MS, ..DetectorConfig::new(Kind::Http, interval_ms) };
         let (mut baseline, mut slowdowns) = (Baseline::default(), Vec::new());
         let mut generate = |from: Timestamp, until: Timestamp| {
-            let checks = generator.checks(plan, &(from..until), &mut rng);
+            let checks = generator.generate_checks(plan, &(from..until), &mut rng);
             count += checks.len();
             slowdowns.extend(checks.iter().filter_map(|it| baseline.observe(&it.row, Some(&rule))));
             for StoredCheck { row, .. } in checks.iter().filter(|_| is_logged) {
-                let (name, region, at) = (&plan.name, &generator.region, row.due_us.to_millis());
-                let (status, took) = (row.status.unwrap_or(0), row.ended_us - row.started_us);
+                let (name, region, at) = (&plan.name, &generator.region, row.due.to_millis());
+                let (status, took) = (row.status.unwrap_or(0), row.ended - row.started);
                 writeln!(log, "{name},{region},{at},{status},{took}").ok();
             }
             checks
         };
 
         let mut days = Vec::new();
-        for number in day_of(range.start.to_micros())..=day_of(recent_start.to_micros()) {
-            let mut day = Day::default();
+        for number in epoch_day(range.start.to_micros())..=epoch_day(recent_start.to_micros()) {
+            let mut day = DaySegment::default();
             let start = Timestamp::UNIX_EPOCH + number * DAY_MS;
             day.add(generate(start, (start + DAY_MS).min(*recent_start)));
             if !day.checks().is_empty() {

@@ -1,8 +1,8 @@
 //! Looks up and validates a plan's monitors, regions and agents before anything is written.
 
 use anyhow::{Context, Result, ensure};
-use hyperverge_control_core::assignment::{Slots, seat_names};
-use hyperverge_control_core::generated::{LABEL, MonitorPlan, PastPlan, Period, SeriesGenerator};
+use hyperverge_control_core::assignment::{Slots, voting_region_names};
+use hyperverge_control_core::generated::{LABEL, MonitorPlan, HistoryPlan, Period, SeriesGenerator};
 use hyperverge_control_core::history::Revision;
 use hyperverge_control_core::ids::{MonitorId, OrganisationId, RegionId};
 use hyperverge_control_core::time::{TimeDelta, Timestamp};
@@ -35,7 +35,7 @@ impl Subject {
     pub(super) async fn find_all(
         tx: &mut Tx,
         organisation_id: OrganisationId,
-        past: &PastPlan,
+        past: &HistoryPlan,
         end: Timestamp,
     ) -> Result<Vec<Self>> {
         let mut agents = BTreeMap::new();
@@ -103,7 +103,7 @@ impl Subject {
             let agent = agents.get(region).with_context(|| format!("{region} has no agent"))?;
             let periods = revisions.iter().map(|(revision, end)| Period {
                 revision: revision.number,
-                slots: Slots::spread(self.monitor_id, interval_ms(&revision.spec), rank, count),
+                slots: Slots::staggered(self.monitor_id, interval_ms(&revision.spec), rank, count),
                 range: revision.created_at..*end,
             });
             let generator = SeriesGenerator {
@@ -126,7 +126,7 @@ impl Subject {
         ensure!(spec.kind == Kind::Http && spec.enabled, "it must be an enabled `http` monitor");
 
         let named = spec.regions.iter().map(String::as_str);
-        let regions = Vec::from_iter(seat_names(named, agents.keys().map(String::as_str)));
+        let regions = Vec::from_iter(voting_region_names(named, agents.keys().map(String::as_str)));
         let is_same = regions.iter().eq(self.plan.regions.keys());
         ensure!(is_same, "`regions` must list exactly its regions: {}", regions.join(", "));
         Ok(())

@@ -4,8 +4,8 @@
 use super::subject::{Subject, interval_ms};
 use anyhow::{Context, Result};
 use hyperverge_control_core::correlation::Verdict;
-use hyperverge_control_core::incident::{FoundOutage, Track, found_late};
-use hyperverge_control_core::record::{Outage, Record, Window, record};
+use hyperverge_control_core::incident::{MissedOutage, Track, backfill_incident};
+use hyperverge_control_core::record::{Outage, VerdictHistory, Window, compute_history};
 use hyperverge_control_core::subject::SubjectKind;
 use hyperverge_control_core::time::{TimeDelta, Timestamp};
 use hyperverge_control_store::incidents::{self, NewChange};
@@ -44,7 +44,7 @@ async fn compute(
     tx: &mut Tx,
     subject: &Subject,
     failing: Range<Timestamp>,
-) -> Result<(MonitorSpec, Record)> {
+) -> Result<(MonitorSpec, VerdictHistory)> {
     let Subject { organisation_id, monitor_id, range: ref past, .. } = *subject;
     let revision = subject.revisions.iter().rfind(|it| it.created_at <= failing.start);
     let spec = revision.context("its outage is before its creation")?.spec.clone();
@@ -52,11 +52,11 @@ async fn compute(
     let margin = history::run_up(&spec);
     let range = failing.start - TimeDelta::from_millis(1)..(failing.end + margin).min(past.end);
     let read = (range.start - margin).max(past.start)..range.end;
-    let mut window = Window { range, read, complete_through: past.end };
+    let mut window = Window { range, read_range: read, complete_through: past.end };
     let mut found = record::inputs(tx, organisation_id, &mut [(monitor_id, &mut window)]).await?;
     let mut inputs = found.pop().unwrap_or_default();
     inputs.revisions.clone_from(&subject.revisions);
-    Ok((spec, record(inputs, &[(past.start, Some(Verdict::Up))], &window)))
+    Ok((spec, compute_history(inputs, &[(past.start, Some(Verdict::Up))], &window)))
 }
 
 /// Stores a resolved incident without sending notifications.
@@ -76,10 +76,10 @@ async fn add_incident(
     let resolved_at = outage.all_up_at.unwrap_or(ended_at) + streak_ms(spec.policy.recover_after);
 
     let span = outage.started_at..ended_at;
-    let found = FoundOutage { spec, span, worst: &outage.worst, delay: None, end };
+    let found = MissedOutage { spec, span, worst_evaluation: &outage.worst, delay: None, end };
     let (input, mut opened, resolved) =
-        found_late(&found, TimeDelta::ZERO, opened_at).context("its outage opens no incident")?;
-    opened.reasons = vec![outage.worst.arithmetic()];
+        backfill_incident(&found, TimeDelta::ZERO, opened_at).context("its outage opens no incident")?;
+    opened.reasons = vec![outage.worst.describe_votes()];
 
     let mut incident = None;
     for (mut change, evidence, at, recovered_at) in [

@@ -5,7 +5,7 @@ use super::history::outcome;
 use super::{Row, StoreError, Tx};
 use crate::params;
 use hyperverge_control_core::ids::{MonitorId, OrganisationId};
-use hyperverge_control_core::incident::certificate::{Certificate, WATCHED_MS, Warned};
+use hyperverge_control_core::incident::certificate::{Certificate, TRACKING_WINDOW, WarningState};
 use hyperverge_control_core::results::NewResult;
 use hyperverge_control_core::time::{TimeDelta, Timestamp};
 use hyperverge_protocol::outcome::Outcome;
@@ -25,7 +25,7 @@ pub async fn watch(
     results: &[NewResult],
     now: Timestamp,
 ) -> Result<(), StoreError> {
-    let soon = (now + WATCHED_MS).as_secs();
+    let soon = (now + TRACKING_WINDOW).as_secs();
     let expiring =
         results.iter().filter(|row| row.certificate_expires_s.is_some_and(|at| at <= soon));
     let ids: BTreeSet<MonitorId> = expiring.map(|row| row.monitor_id).collect();
@@ -56,11 +56,11 @@ pub async fn warned(
     tx: &mut Tx,
     organisation_id: OrganisationId,
     monitor_ids: Vec<MonitorId>,
-) -> Result<BTreeMap<MonitorId, Warned>, StoreError> {
+) -> Result<BTreeMap<MonitorId, WarningState>, StoreError> {
     let sql = crate::among!(tx, "SELECT * FROM expiring_certificates
         WHERE organisation_id = $1 AND monitor_id ", uuids "$2", "");
     let read = |row: &Row| {
-        let warned = Warned { expires_at: row.get("expires_at")?, count: row.get("warnings")? };
+        let warned = WarningState { expires_at: row.get("expires_at")?, count: row.get("warnings")? };
         Ok((row.get("monitor_id")?, warned))
     };
     tx.fetch_all(sql, params![organisation_id, monitor_ids]).await?.iter().map(read).collect()
@@ -70,7 +70,7 @@ pub async fn warned(
 pub async fn set_warned(
     tx: &mut Tx,
     (organisation_id, monitor_id): MonitorKey,
-    warned: Option<Warned>,
+    warned: Option<WarningState>,
 ) -> Result<(), StoreError> {
     const UPDATE: &str = "UPDATE expiring_certificates SET expires_at = $3, warnings = $4
         WHERE organisation_id = $1 AND monitor_id = $2";
@@ -122,5 +122,5 @@ fn certificate(row: &Row) -> Result<Option<Certificate>, StoreError> {
     let tls = details.and_then(|bytes| Details::decode(bytes.as_slice()).ok()?.tls);
     let lifetime_ms = tls.map(|tls| tls.lifetime_s.saturating_mul(1_000)).filter(|ms| *ms > 0);
     let expires_at = Timestamp::from_millis(expires_s.saturating_mul(1_000));
-    Ok(Some(Certificate { expires_at, lifetime_ms: lifetime_ms.map(TimeDelta::from_millis) }))
+    Ok(Some(Certificate { expires_at, lifetime: lifetime_ms.map(TimeDelta::from_millis) }))
 }

@@ -3,7 +3,7 @@
 use super::{Row, StoreError, Tx};
 use crate::{from_row, params};
 use hyperverge_control_core::ids::{ChannelId, OrganisationId};
-use hyperverge_control_core::notification::limits::ROUTE_CHANNELS;
+use hyperverge_control_core::notification::limits::MAX_ROUTE_CHANNELS;
 use hyperverge_control_core::notification::{ChannelConfig, ChannelKind, Templates};
 use hyperverge_control_core::paging::{ChannelTarget, RecipientResolver};
 use hyperverge_control_core::time::{TimeDelta, Timestamp};
@@ -147,7 +147,7 @@ pub async fn lock(
 
 /// Locks the named channels so that they cannot be deleted before the transaction ends.
 ///
-/// Returns the indices of any unknown names. Only the first [`ROUTE_CHANNELS`] names are looked up,
+/// Returns the indices of any unknown names. Only the first [`MAX_ROUTE_CHANNELS`] names are looked up,
 /// because no resource may reference more.
 pub async fn lock_names(
     tx: &mut Tx,
@@ -159,7 +159,7 @@ pub async fn lock_names(
         "SELECT id FROM channels WHERE organisation_id = $1 AND name = $2 FOR UPDATE";
 
     // Lock in name order to avoid deadlocks.
-    let mut order: Vec<usize> = (0..names.len().min(ROUTE_CHANNELS)).collect();
+    let mut order: Vec<usize> = (0..names.len().min(MAX_ROUTE_CHANNELS)).collect();
     order.sort_by_key(|index| &names[*index]);
 
     let mut missing = Vec::new();
@@ -252,18 +252,18 @@ pub async fn recipients(
     let channels = all(tx, organisation_id).await?.into_iter().map(|one| {
         let info = one.kind().info();
         let target = ChannelTarget {
-            remind_every_ms: one.remind_every_ms(),
+            remind_every: one.remind_every_ms(),
             is_disabled: one.disabled.is_some(),
             name: one.name,
             is_default: one.is_default,
-            is_read: info.is_read,
-            is_per_incident: info.forgets,
+            is_human_facing: info.is_human_facing,
+            is_per_incident: info.alerts_expire,
         };
         (one.id, target)
     });
 
     let (channels, routes) = (channels.collect(), super::routes::all(tx, organisation_id).await?);
-    Ok(RecipientResolver { channels, routes, at: now })
+    Ok(RecipientResolver { channels, routes, evaluated_at: now })
 }
 
 /// Disables a channel whose receiver no longer exists.

@@ -4,13 +4,13 @@ use super::results::{self, Direction, NewResult, old};
 use super::series::{self, Series};
 use super::{StoreError, Tx, segments};
 use hyperverge_control_core::ids::{MonitorId, OrganisationId};
-use hyperverge_control_core::latency::duration_us;
-use hyperverge_control_core::series::{Chart, ChartPoint, DAY_US, QUARTERS, Step, Summary, day_of};
+use hyperverge_control_core::latency::duration;
+use hyperverge_control_core::series::{Chart, ChartPoint, DAY_US, QUARTERS_PER_DAY, DurationBucket, DaySummary, epoch_day};
 use hyperverge_control_core::time::{Micros, Timestamp, TimestampMicros};
 use std::ops::Range;
 
 /// Minimum step, in microseconds, at which charts read summaries instead of individual checks.
-pub const SUMMARISED_FROM_US: Micros = Micros::from_micros(DAY_US.as_micros() / QUARTERS as i64);
+pub const SUMMARISED_FROM_US: Micros = Micros::from_micros(DAY_US.as_micros() / QUARTERS_PER_DAY as i64);
 /// Maximum number of unmigrated legacy results to read per chart.
 const OLD_RESULTS: usize = 50_000;
 
@@ -59,7 +59,7 @@ pub async fn totals(
     add_segments(tx, series, &mut chart, &(last..until)).await?;
     add_rows(tx, series, &mut chart, &(from..until)).await?;
     add_old(tx, series, &mut chart, &(from..until)).await?;
-    Ok(chart.points().pop().unwrap_or_default())
+    Ok(chart.into_points().pop().unwrap_or_default())
 }
 
 /// Counts a monitor's scheduled checks in `range` as `(total, failed)`. The total includes only
@@ -95,16 +95,16 @@ pub async fn last_day(
     let until_us = now.to_micros().floor(HALF_HOUR_US) + HALF_HOUR_US;
     let from_us = until_us - DAY_US;
     let empty = || Chart::new(from_us, HALF_HOUR_US, 48);
-    let medians = |chart: Chart| chart.points().into_iter().map(|point| point.p50).collect();
+    let medians = |chart: Chart| chart.into_points().into_iter().map(|point| point.p50).collect();
 
     let (mut all, mut each_region) = (empty(), Vec::new());
     for series in series::of_monitor(tx, organisation_id, monitor_id, None).await? {
         let mut own = empty();
-        let days = day_of(from_us)..=day_of(until_us);
+        let days = epoch_day(from_us)..=epoch_day(until_us);
         for (day, summary) in segments::summaries(tx, series.id, days).await? {
             for (place, quarter) in summary.quarters.iter().enumerate() {
-                all.add_half_hours(Summary::begins_us(day, place), quarter);
-                own.add_half_hours(Summary::begins_us(day, place), quarter);
+                all.add_half_hour_medians(DaySummary::quarter_start(day, place), quarter);
+                own.add_half_hour_medians(DaySummary::quarter_start(day, place), quarter);
             }
         }
         for row in
@@ -125,10 +125,10 @@ async fn add_summaries(
     chart: &mut Chart,
     range: &Range<TimestampMicros>,
 ) -> Result<(), StoreError> {
-    let days = day_of(range.start)..=day_of(range.end - Micros::MICROSECOND);
+    let days = epoch_day(range.start)..=epoch_day(range.end - Micros::MICROSECOND);
     for (day, summary) in segments::summaries(tx, series.id, days).await? {
         for (place, quarter) in summary.quarters.iter().enumerate() {
-            let begins_us = Summary::begins_us(day, place);
+            let begins_us = DaySummary::quarter_start(day, place);
             if range.contains(&begins_us) {
                 chart.add_quarter(begins_us, quarter);
             }
@@ -147,12 +147,12 @@ async fn add_segments(
         return Ok(());
     }
     for day in
-        segments::span(tx, series.id, day_of(range.start)..=day_of(range.end - Micros::MICROSECOND))
+        segments::span(tx, series.id, epoch_day(range.start)..=epoch_day(range.end - Micros::MICROSECOND))
             .await?
     {
-        let within = day.checks().iter().filter(|check| range.contains(&check.due_us));
-        for check in within.filter(|check| check.burst_index == 0) {
-            chart.add_check(check.due_us, day.outcome(check), check.duration(), check.phases);
+        let within = day.checks().iter().filter(|check| range.contains(&check.due));
+        for check in within.filter(|check| check.confirmation_index == 0) {
+            chart.add_check(check.due, day.outcome(check), check.duration(), check.phases);
         }
     }
     Ok(())
@@ -179,11 +179,11 @@ async fn add_old(
 ) -> Result<(), StoreError> {
     let range = range.start..=range.end - Micros::MICROSECOND;
     let checks = old::old(tx, series, &range, Direction::NewestFirst, OLD_RESULTS).await?;
-    checks.iter().filter(|it| it.row.burst_index == 0).for_each(|it| add_result(chart, &it.row));
+    checks.iter().filter(|it| it.row.confirmation_index == 0).for_each(|it| add_result(chart, &it.row));
     Ok(())
 }
 
 fn add_result(chart: &mut Chart, row: &NewResult) {
-    let (total, phases) = (Step::of(Some(duration_us(row))), row.phases_us().map(Step::of));
-    chart.add_check(row.due_us, row.outcome, total, phases);
+    let (total, phases) = (DurationBucket::from_micros(Some(duration(row))), row.phases_us().map(DurationBucket::from_micros));
+    chart.add_check(row.due, row.outcome, total, phases);
 }

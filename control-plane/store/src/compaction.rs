@@ -11,7 +11,7 @@ use super::{StoreError, Tx};
 use crate::history::DATED_FROM_US;
 use crate::params;
 use hyperverge_control_core::ids::{MonitorId, OrganisationId, RegionId};
-use hyperverge_control_core::series::{DAY_US, StoredCheck, day_of};
+use hyperverge_control_core::series::{DAY_US, StoredCheck, epoch_day};
 use hyperverge_control_core::time::{Micros, Timestamp, TimestampMicros};
 use std::collections::BTreeMap;
 
@@ -64,17 +64,17 @@ pub async fn pack(
     let mut checks = recent(tx, series, &range, Direction::OldestFirst, most).await?;
 
     let has_more = checks.len() >= most;
-    if let Some(last) = checks.last().filter(|_| has_more).map(|last| last.row.due_us) {
+    if let Some(last) = checks.last().filter(|_| has_more).map(|last| last.row.due) {
         // The limit may have split a group of checks with the same due time. Leave that group for
         // the next batch, unless this batch contains nothing else.
-        let whole = checks.partition_point(|check| check.row.due_us < last);
+        let whole = checks.partition_point(|check| check.row.due < last);
         checks.truncate(if whole > 0 { whole } else { checks.len() });
     }
 
     let ends = checks.first().zip(checks.last());
     Ok(PackedChecks {
         series: series.id,
-        range: ends.map(|(first, last)| (first.row.due_us, last.row.due_us)),
+        range: ends.map(|(first, last)| (first.row.due, last.row.due)),
         checks: checks.len(),
         has_more,
         days: merged(tx, series.id, checks).await?,
@@ -89,7 +89,7 @@ async fn merged(
 ) -> Result<Vec<PackedDay>, StoreError> {
     let mut days: BTreeMap<i64, Vec<StoredCheck>> = BTreeMap::new();
     for check in checks {
-        days.entry(day_of(check.row.due_us)).or_default().push(check);
+        days.entry(epoch_day(check.row.due)).or_default().push(check);
     }
 
     let mut packed = Vec::new();
@@ -149,7 +149,7 @@ pub async fn forget(
         AND NOT EXISTS (SELECT 1 FROM checks c WHERE c.series = $1)
         AND NOT EXISTS (SELECT 1 FROM summaries s WHERE s.series = $1)";
 
-    let day = day_of(results_before.to_micros());
+    let day = epoch_day(results_before.to_micros());
     let rows = tx.fetch_all(SEGMENTS, params![series.id, day]).await?;
     let mut forgotten = 0;
     for row in &rows {
@@ -158,7 +158,7 @@ pub async fn forget(
     let values = params![series.id, day * DAY_US, results_before];
     forgotten += tx.execute(ROWS, values).await?;
 
-    let day = day_of(summaries_before.to_micros());
+    let day = epoch_day(summaries_before.to_micros());
     tx.execute(SUMMARIES, params![series.id, day]).await?;
     let (organisation_id, monitor_id) = (series.organisation_id, series.monitor_id);
     tx.execute(VERDICTS, params![organisation_id, monitor_id, summaries_before]).await?;
@@ -220,7 +220,7 @@ pub async fn write_old(tx: &mut Tx, packed: PackedOld) -> Result<(), StoreError>
             received_at: check.received_at,
             complete_through: None,
         };
-        let row = NewResult { burst_index: 0, ..check.row };
+        let row = NewResult { confirmation_index: 0, ..check.row };
         results::insert(tx, &origin, &[row]).await?;
     }
 

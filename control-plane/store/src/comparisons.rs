@@ -5,7 +5,7 @@ use super::series::Series;
 use super::{StoreError, Tx, json_text};
 use crate::limits::COMPACTED_AFTER;
 use crate::params;
-use hyperverge_control_core::agreement::{CHECKS, Difference, Reading, reading};
+use hyperverge_control_core::agreement::{CHECKS_PER_REGION, Difference, Reading, extract_reading};
 use hyperverge_control_core::ids::{MonitorId, OrganisationId};
 use hyperverge_control_core::results::NewResult;
 use hyperverge_control_core::series::StoredCheck;
@@ -104,12 +104,12 @@ pub async fn readings(
     let step = usize::try_from(compared.step).unwrap_or(1);
 
     // Fetch extra rows, because failed checks and confirmation checks are filtered out.
-    let most = CHECKS.saturating_mul(step).saturating_add(CHECKS);
+    let most = CHECKS_PER_REGION.saturating_mul(step).saturating_add(CHECKS_PER_REGION);
     let newest = recent(tx, series, &range, Direction::NewestFirst, most).await?;
     let mut readings = compared.readings(newest);
 
     let hour = TimeDelta::from_std(COMPACTED_AFTER);
-    if readings.len() < CHECKS && compared.since < now - hour {
+    if readings.len() < CHECKS_PER_REGION && compared.since < now - hour {
         let all = span(tx, series, range, Direction::NewestFirst, most).await?;
         readings = compared.readings(all);
     }
@@ -122,7 +122,7 @@ impl Compared {
             [wire::Outcome::Ok, wire::Outcome::Degraded].iter().any(|one| *one as i64 == outcome)
         };
         let is_compared = |row: &NewResult| {
-            (row.revision, row.burst_index) == (self.revision, 0)
+            (row.revision, row.confirmation_index) == (self.revision, 0)
                 && is_well(row.outcome)
                 && row.slot % self.step == 0
         };
@@ -131,12 +131,12 @@ impl Compared {
         let mut readings: Vec<Reading> = rows
             .filter_map(|row| {
                 let details = wire::Details::decode(&row.details?[..]).unwrap_or_default();
-                reading(self.aspect, row.started_us.to_millis(), &Details::from_wire(&details))
+                extract_reading(self.aspect, row.started.to_millis(), &Details::from_wire(&details))
             })
             .collect();
 
         readings.sort_by_key(|reading| reading.at);
-        readings.drain(..readings.len().saturating_sub(CHECKS));
+        readings.drain(..readings.len().saturating_sub(CHECKS_PER_REGION));
         readings
     }
 }

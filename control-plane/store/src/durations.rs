@@ -5,7 +5,7 @@ use super::{StoreError, Tx, gather, gathered, rows_text};
 use crate::limits::SUMMARISED_SERIES;
 use crate::params;
 use hyperverge_control_core::latency::Timing;
-use hyperverge_control_core::series::{Histogram, PackedRange, day_of, packed_timings};
+use hyperverge_control_core::series::{Histogram, RangeHistogram, epoch_day, unpack_timings};
 use hyperverge_control_core::time::{TimeDelta, Timestamp};
 use serde_json::json;
 use std::ops::Range;
@@ -19,9 +19,9 @@ pub async fn timings(
     const SQL: &str = "SELECT body FROM segments WHERE series = $1 AND day BETWEEN $2 AND $3";
     let mut found = unpacked(tx, series, range).await?;
     let [first, last] =
-        [range.start, range.end - TimeDelta::MILLISECOND].map(|at| day_of(at.to_micros()));
+        [range.start, range.end - TimeDelta::MILLISECOND].map(|at| epoch_day(at.to_micros()));
     for row in tx.fetch_all(SQL, params![series, first, last]).await? {
-        found.extend(packed_timings(&row.get::<Vec<u8>>("body")?, range).map_err(unreadable)?);
+        found.extend(unpack_timings(&row.get::<Vec<u8>>("body")?, range).map_err(unreadable)?);
     }
     found.sort_by_key(|check| check.due_at);
     Ok(found)
@@ -70,7 +70,7 @@ async fn packed(
     let rows = tx.fetch_all(sql, params![listed]).await?;
 
     let mut ranges =
-        Vec::from_iter(wanted.iter().map(|(_, range)| PackedRange::new(range.clone())));
+        Vec::from_iter(wanted.iter().map(|(_, range)| RangeHistogram::new(range.clone())));
     let unpack = move || {
         for row in rows {
             let (summary, segment): (Vec<u8>, Option<Vec<u8>>) =

@@ -66,7 +66,7 @@ pub async fn add_assignment(
         period.slots.interval_ms,
         period.range.start,
         period.range.end,
-        period.slots.due(slots.start)
+        period.slots.due_at(slots.start)
     ];
     tx.execute(SQL, values).await.map(drop)
 }

@@ -7,7 +7,7 @@ use crate::limits::JOB_REPORTS;
 use crate::{from_row, params};
 use hyperverge_control_base::keys::Keys;
 use hyperverge_control_base::roles::Role;
-use hyperverge_control_core::heartbeat::{Recoveries, Report, Reported};
+use hyperverge_control_core::heartbeat::{RecoveryLimiter, PingKind, PingHistory};
 use hyperverge_control_core::ids::{HeartbeatReportId, MonitorId, OrganisationId};
 use hyperverge_control_core::time::Timestamp;
 use sha2::{Digest, Sha256};
@@ -18,7 +18,7 @@ use std::collections::BTreeMap;
 pub struct JobReport {
     pub id: HeartbeatReportId,
     pub at: Timestamp,
-    pub kind: Report,
+    pub kind: PingKind,
     pub exit_code: Option<i64>,
     pub log: String,
 }
@@ -104,33 +104,33 @@ pub async fn reported(
     tx: &mut Tx,
     organisation_id: OrganisationId,
     monitor_ids: Vec<MonitorId>,
-) -> Result<BTreeMap<MonitorId, Reported>, StoreError> {
+) -> Result<BTreeMap<MonitorId, PingHistory>, StoreError> {
     let sql = crate::among!(tx, "SELECT * FROM heartbeats
         WHERE organisation_id = $1 AND monitor_id ", uuids "$2", "");
     let rows = tx.fetch_all(sql, params![organisation_id, monitor_ids]).await?;
 
     let read = |row: &Row| {
-        let recoveries = from_row!(row => Recoveries {
+        let recoveries = from_row!(row => RecoveryLimiter {
             get: refilled_at, settles_at;
             .. fault: row.json("last_fault")?,
         });
         let carryover: Option<String> = row.get("carryover")?;
         let carryover = carryover.and_then(|text| serde_json::from_str(&text).ok());
-        let known = from_row!(row => Reported {
+        let known = from_row!(row => PingHistory {
             get: watched_since, started_at, ended_at, failure;
-            .. recoveries: recoveries, carryover: carryover, absences: Vec::new(),
+            .. recoveries: recoveries, carryover: carryover, downtimes: Vec::new(),
         });
         Ok((row.get("monitor_id")?, known))
     };
-    let mut jobs: BTreeMap<MonitorId, Reported> =
+    let mut jobs: BTreeMap<MonitorId, PingHistory> =
         rows.iter().map(read).collect::<Result<_, StoreError>>()?;
 
-    let Some(since) = jobs.values().map(Reported::last_at).min() else { return Ok(jobs) };
+    let Some(since) = jobs.values().map(PingHistory::last_activity_at).min() else { return Ok(jobs) };
     let now = tx.now().await?;
     let absences = presence::absences(tx, Role::Api, since, now).await?;
     for job in jobs.values_mut() {
-        let last = job.last_at();
-        job.absences = absences.iter().filter(|absence| absence.end > last).cloned().collect();
+        let last = job.last_activity_at();
+        job.downtimes = absences.iter().filter(|absence| absence.end > last).cloned().collect();
     }
     Ok(jobs)
 }
@@ -165,13 +165,13 @@ pub async fn look_at(
 pub async fn put(
     tx: &mut Tx,
     (organisation_id, monitor_id): (OrganisationId, MonitorId),
-    known: &Reported,
+    known: &PingHistory,
 ) -> Result<(), StoreError> {
     const SQL: &str = "UPDATE heartbeats SET started_at = $3, ended_at = $4, failure = $5,
             refilled_at = $6, settles_at = $7, last_fault = $8, carryover = $9, watched_since = $10
         WHERE organisation_id = $1 AND monitor_id = $2";
 
-    let Reported { watched_since, started_at, ended_at, failure, recoveries, carryover, .. } =
+    let PingHistory { watched_since, started_at, ended_at, failure, recoveries, carryover, .. } =
         known;
     let mut values = params![organisation_id, monitor_id, *started_at, *ended_at, failure.clone()];
     let fault = json_text("last_fault", &recoveries.fault)?;
@@ -191,7 +191,7 @@ pub async fn add(
     tx: &mut Tx,
     job @ (organisation_id, monitor_id): (OrganisationId, MonitorId),
     report: &JobReport,
-    known: &Reported,
+    known: &PingHistory,
 ) -> Result<(), StoreError> {
     const ADD: &str = "INSERT INTO heartbeat_reports (organisation_id, monitor_id, id, at, kind,
             exit_code, log)
@@ -259,7 +259,7 @@ pub async fn outputs(
         if let Some(log) = row.get::<Option<String>>("log")? {
             found.insert(
                 row.get("monitor_id")?,
-                hyperverge_control_core::heartbeat::last_words(&log),
+                hyperverge_control_core::heartbeat::log_tail(&log),
             );
         }
     }

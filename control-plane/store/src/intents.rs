@@ -8,7 +8,7 @@ use crate::{from_row, params};
 use hyperverge_control_core::correlation::DISTRUSTED;
 use hyperverge_control_core::ids::{IncidentId, OrganisationId};
 use hyperverge_control_core::notification::NoticeKind;
-use hyperverge_control_core::paging::{INTENT_WAIT_MS, PostponedIntent, SettledIntent};
+use hyperverge_control_core::paging::{MAX_INTENT_DELAY, PostponedIntent, SettledIntent};
 use hyperverge_control_core::time::Timestamp;
 use serde_json::json;
 use std::collections::{BTreeMap, BTreeSet};
@@ -95,7 +95,7 @@ pub async fn organisations_with_work(
                         AND i.resolved_at IS NULL AND (i.paged OR g.quiet))
         ORDER BY organisation_id LIMIT $3";
 
-    let longest = now.saturating_add(INTENT_WAIT_MS);
+    let longest = now.saturating_add(MAX_INTENT_DELAY);
     let values = params![now, failing, limit, DISTRUSTED, longest];
     let rows = tx.fetch_all(SQL, values).await?;
     rows.iter().map(|row| row.get("organisation_id")).collect()
@@ -147,7 +147,7 @@ pub async fn pressing(
         ORDER BY quiet, due_at LIMIT $3";
 
     let read = |row: &Row| row.get::<IncidentId>("incident_id");
-    let values = params![organisation_id, now, now + INTENT_WAIT_MS, with_ends, limits.urgent];
+    let values = params![organisation_id, now, now + MAX_INTENT_DELAY, with_ends, limits.urgent];
     let mut ids = tx.fetch_as(URGENT, values, read).await?;
     ids.extend(tx.fetch_as(OTHERS, params![organisation_id, now, limits.others], read).await?);
     waiting_of(tx, organisation_id, ids).await
@@ -173,7 +173,7 @@ pub async fn any_due(
     const SQL: &str = "SELECT 1 AS n FROM page_intents
         WHERE organisation_id = $1 AND settled_at IS NULL AND (due_at <= $2 OR due_at > $3)
         LIMIT 1";
-    let longest = now.saturating_add(INTENT_WAIT_MS);
+    let longest = now.saturating_add(MAX_INTENT_DELAY);
     Ok(tx.fetch_optional(SQL, params![organisation_id, now, longest]).await?.is_some())
 }
 

@@ -3,7 +3,7 @@
 use super::{Dialect, StoreError, Tx};
 use crate::{from_row, limits, params};
 use hyperverge_control_core::ids::{MonitorId, OrganisationId};
-use hyperverge_control_core::notification::coverage::Identity;
+use hyperverge_control_core::notification::coverage::MonitorIdentity;
 use hyperverge_control_core::time::Timestamp;
 use std::collections::BTreeMap;
 use std::ops::Range;
@@ -44,7 +44,7 @@ pub async fn identities(
     organisation: OrganisationId,
     ids: Vec<MonitorId>,
     range: &Range<Timestamp>,
-) -> Result<BTreeMap<MonitorId, Vec<Identity>>, StoreError> {
+) -> Result<BTreeMap<MonitorId, Vec<MonitorIdentity>>, StoreError> {
     let sql = match tx.dialect() {
         Dialect::Sqlite => select!("r.open_spec", "IN (SELECT unhex(value) FROM json_each($4))"),
         // PostgreSQL rejects JSON containing NUL, which may appear in a check's payload. Replacing
@@ -55,9 +55,9 @@ pub async fn identities(
     };
 
     let values = params![organisation, range.start, range.end, ids, limits::PAST_IDENTITIES];
-    let mut found: BTreeMap<MonitorId, Vec<Identity>> = BTreeMap::new();
+    let mut found: BTreeMap<MonitorId, Vec<MonitorIdentity>> = BTreeMap::new();
     for row in tx.fetch_all(sql, values).await?.iter().rev() {
-        let identity = from_row!(row => Identity { get: since, name; json: labels; });
+        let identity = from_row!(row => MonitorIdentity { get: since, name; json: labels; });
         found.entry(row.get("monitor_id")?).or_default().push(identity);
     }
     Ok(found)

@@ -9,7 +9,7 @@ use crate::{from_row, params};
 use hyperverge_control_core::ids::{MonitorId, OrganisationId};
 use hyperverge_control_core::selection::KnownMonitor;
 use hyperverge_control_core::time::Timestamp;
-use hyperverge_control_core::uptime::{MonitorPast, OutageIncident};
+use hyperverge_control_core::uptime::{MonitorHistory, OutageIncident};
 use hyperverge_protocol::monitor::MonitorSpec;
 use std::collections::BTreeMap;
 use std::ops::Range;
@@ -21,11 +21,11 @@ pub async fn read(
     organisation: OrganisationId,
     ids: &[MonitorId],
     range: &Range<Timestamp>,
-) -> Result<BTreeMap<MonitorId, MonitorPast>, StoreError> {
-    let mut pasts: BTreeMap<MonitorId, MonitorPast> = BTreeMap::new();
+) -> Result<BTreeMap<MonitorId, MonitorHistory>, StoreError> {
+    let mut pasts: BTreeMap<MonitorId, MonitorHistory> = BTreeMap::new();
     let mut marks = record::completeness(tx, organisation, ids).await?;
     for (id, changes) in uptime::changes(tx, organisation, ids.to_vec(), range).await? {
-        pasts.entry(id).or_default().record =
+        pasts.entry(id).or_default().verdicts =
             marks.remove(&id).unwrap_or_default().timeline(&changes);
     }
 
@@ -49,7 +49,7 @@ pub async fn read(
         let own = &mut pasts.entry(id).or_default().corrections;
         match identities.get(&id) {
             Some(identities) if !labels.is_empty() => {
-                own.extend(correction.while_labelled(&labels, identities));
+                own.extend(correction.restrict_to_labels(&labels, identities));
             }
             _ => own.push(correction),
         }

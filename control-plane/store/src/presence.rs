@@ -5,7 +5,7 @@ use super::{Row, StoreError, Tx, leases};
 use crate::{from_row, params};
 use hyperverge_control_base::roles::Role;
 use hyperverge_control_core::ids::ProcessId;
-use hyperverge_control_core::liveness::{self, Listener, PAUSE_MS};
+use hyperverge_control_core::liveness::{self, GatewayRun, GATEWAY_TIMEOUT};
 use hyperverge_control_core::time::{TimeDelta, Timestamp};
 use std::ops::Range;
 
@@ -33,11 +33,11 @@ pub async fn hear(
     const BEGIN: &str = "INSERT INTO presence (role, run, since, heard_at) VALUES ($1, $2, $3, $3)
         ON CONFLICT (role, run, since) DO UPDATE SET heard_at = excluded.heard_at";
 
-    if tx.execute(GO_ON, params![role.as_str(), run, now, PAUSE_MS]).await? > 0 {
+    if tx.execute(GO_ON, params![role.as_str(), run, now, GATEWAY_TIMEOUT]).await? > 0 {
         return Ok(None);
     }
 
-    let last = tx.fetch_optional(LAST, params![role.as_str(), now + PAUSE_MS]).await?;
+    let last = tx.fetch_optional(LAST, params![role.as_str(), now + GATEWAY_TIMEOUT]).await?;
     tx.execute(BEGIN, params![role.as_str(), run, now]).await?;
     last.map_or(Ok(None), |row| row.get("at"))
 }
@@ -54,12 +54,12 @@ pub async fn undelayed_since(
     now: Timestamp,
 ) -> Result<Timestamp, StoreError> {
     // Ignore a future timestamp, which was written before the clock went backwards.
-    let delayed_at = leases::stamped_at(tx, DELAY).await?.filter(|at| *at <= now + PAUSE_MS);
+    let delayed_at = leases::stamped_at(tx, DELAY).await?.filter(|at| *at <= now + GATEWAY_TIMEOUT);
     Ok(delayed_at.map_or(since, |at| at.min(now).max(since)))
 }
 
 /// Returns the recent uptime periods of gateways.
-pub async fn listeners(tx: &mut Tx, now: Timestamp) -> Result<Vec<Listener>, StoreError> {
+pub async fn listeners(tx: &mut Tx, now: Timestamp) -> Result<Vec<GatewayRun>, StoreError> {
     runs(tx, Role::Gateway, now - RECENT_MS).await
 }
 
@@ -70,7 +70,7 @@ pub async fn absences(
     since: Timestamp,
     now: Timestamp,
 ) -> Result<Vec<Range<Timestamp>>, StoreError> {
-    Ok(liveness::absences(&runs(tx, role, since).await?, now))
+    Ok(liveness::downtime_periods(&runs(tx, role, since).await?, now))
 }
 
 /// Returns when the gateways last came back from downtime, if that was after `since`.
@@ -86,14 +86,14 @@ pub async fn returned_at(
     if last.as_ref().is_some_and(|absence| absence.end == now) {
         last = absences(tx, Role::Api, since, now).await?.pop();
     }
-    Ok(last.filter(|it| it.end > since && it.end - it.start > PAUSE_MS).map(|it| it.end))
+    Ok(last.filter(|it| it.end > since && it.end - it.start > GATEWAY_TIMEOUT).map(|it| it.end))
 }
 
 /// Returns the uptime periods that ended after `since`, plus the period immediately before them.
-async fn runs(tx: &mut Tx, role: Role, since: Timestamp) -> Result<Vec<Listener>, StoreError> {
+async fn runs(tx: &mut Tx, role: Role, since: Timestamp) -> Result<Vec<GatewayRun>, StoreError> {
     const SQL: &str = "SELECT since, heard_at FROM presence WHERE role = $1 AND heard_at >=
             COALESCE((SELECT MAX(heard_at) FROM presence WHERE role = $1 AND heard_at < $2), 0)
         ORDER BY heard_at DESC LIMIT $3";
     let rows = tx.fetch_all(SQL, params![role.as_str(), since, RUNS]).await?;
-    rows.iter().map(|row: &Row| Ok(from_row!(row => Listener { get: since, heard_at; }))).collect()
+    rows.iter().map(|row: &Row| Ok(from_row!(row => GatewayRun { get: since, heard_at; }))).collect()
 }

@@ -4,11 +4,11 @@ use super::{StoreError, Tx};
 use crate::params;
 use hyperverge_control_core::ids::OrganisationId;
 use hyperverge_control_core::time::{TimeDelta, Timestamp};
-use hyperverge_control_core::watchdog::{LATE_MS, Pulse};
+use hyperverge_control_core::watchdog::{STALL_THRESHOLD, PipelineHealth};
 
 /// Loads the health indicators at `now`. The outbox age is left at zero, because each process
 /// measures that itself.
-pub async fn read(tx: &mut Tx, now: Timestamp) -> Result<Pulse, StoreError> {
+pub async fn read(tx: &mut Tx, now: Timestamp) -> Result<PipelineHealth, StoreError> {
     const SQL: &str = "SELECT
             (SELECT MAX(held_until) FROM leases
                 WHERE organisation_id = $1 AND name = 'liveness') AS scheduled_until,
@@ -19,16 +19,16 @@ pub async fn read(tx: &mut Tx, now: Timestamp) -> Result<Pulse, StoreError> {
                     WHERE organisation_id = a.organisation_id AND agent_id = a.id
                         AND ended_at IS NULL)) AS reported_through";
 
-    let values = params![OrganisationId::nil(), now, LATE_MS];
-    let Some(row) = tx.fetch_optional(SQL, values).await? else { return Ok(Pulse::default()) };
+    let values = params![OrganisationId::nil(), now, STALL_THRESHOLD];
+    let Some(row) = tx.fetch_optional(SQL, values).await? else { return Ok(PipelineHealth::default()) };
     let until: Option<Timestamp> = row.get("scheduled_until")?;
     let through: Option<Timestamp> = row.get("reported_through")?;
-    Ok(Pulse {
-        is_scheduled: until.is_some_and(|until| until > now),
-        overdue: row.get("overdue")?,
-        results_age_ms: through.map(|through| now - through),
-        outbox_age_ms: TimeDelta::ZERO,
-        reaches_nobody: reaches_nobody(tx, now).await?,
+    Ok(PipelineHealth {
+        has_scheduler: until.is_some_and(|until| until > now),
+        overdue_notifications: row.get("overdue")?,
+        results_age: through.map(|through| now - through),
+        outbox_age: TimeDelta::ZERO,
+        all_deliveries_failing: reaches_nobody(tx, now).await?,
     })
 }
 
@@ -51,5 +51,5 @@ async fn reaches_nobody(tx: &mut Tx, now: Timestamp) -> Result<bool, StoreError>
     let accepted = tx.fetch_optional(ACCEPTED, params![]).await?;
     let accepted_at: Timestamp =
         accepted.map_or(Ok(Timestamp::UNIX_EPOCH), |row| row.get("settled_at"))?;
-    Ok(tx.fetch_optional(FAILING, params![accepted_at, now - LATE_MS]).await?.is_some())
+    Ok(tx.fetch_optional(FAILING, params![accepted_at, now - STALL_THRESHOLD]).await?.is_some())
 }

@@ -50,7 +50,7 @@ pub async fn queue_due(tx: &mut Tx, now: Timestamp) -> Result<bool, StoreError> 
     let (schedule, organisation): (StoredSchedule, _) =
         (definitions::read(&row)?, row.get("organisation_id")?);
     let (period, due_at) =
-        schedule.spec.next(row.get::<Timestamp>("due_at")? - TimeDelta::MILLISECOND);
+        schedule.spec.next_report(row.get::<Timestamp>("due_at")? - TimeDelta::MILLISECOND);
     queue(tx, organisation, &schedule, &period, now).await?;
     plan_next(tx, organisation, &schedule, due_at).await?;
     Ok(true)
@@ -65,7 +65,7 @@ pub async fn plan_next(
 ) -> Result<(), StoreError> {
     const SQL: &str =
         "UPDATE report_schedules SET due_at = $3 WHERE organisation_id = $1 AND id = $2";
-    let (_, due_at) = schedule.spec.next(after);
+    let (_, due_at) = schedule.spec.next_report(after);
     tx.execute(SQL, params![organisation, schedule.id, due_at]).await.map(drop)
 }
 

@@ -6,7 +6,7 @@
 use super::{StoreError, Tx};
 use crate::{from_row, params};
 use hyperverge_control_core::ids::{IncidentId, OrganisationId};
-use hyperverge_control_core::liveness::PAUSE_MS;
+use hyperverge_control_core::liveness::GATEWAY_TIMEOUT;
 use hyperverge_control_core::subject::SubjectKind;
 use hyperverge_control_core::time::{TimeDelta, Timestamp};
 
@@ -95,7 +95,7 @@ pub async fn forget_the_past(tx: &mut Tx, now: Timestamp) -> Result<(), StoreErr
     }
 
     const AWAY: &str = "UPDATE presence SET heard_at = $1 WHERE role = 'gateway' AND heard_at > $1";
-    tx.execute(AWAY, params![now - PAUSE_MS - TimeDelta::MILLISECOND]).await?;
+    tx.execute(AWAY, params![now - GATEWAY_TIMEOUT - TimeDelta::MILLISECOND]).await?;
 
     // The SSO provider may reject refresh tokens from the backup, so give users a day to sign in
     // again before revalidating.

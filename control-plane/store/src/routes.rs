@@ -74,7 +74,7 @@ fn read(row: &Row) -> Result<StoredRoute, StoreError> {
         id: row.get("id")?,
         route: Route {
             name: row.get("name")?,
-            matches: row.json("matches")?,
+            matcher: row.json("matches")?,
             channels: row.json("channels")?,
             escalate: row.json("escalate")?,
             hours: row.json("hours")?,
@@ -104,7 +104,7 @@ impl Record for StoredRoute {
     }
 
     fn values(&self) -> Result<Vec<Value>, StoreError> {
-        let matches = json_text("matches", &self.route.matches)?;
+        let matches = json_text("matches", &self.route.matcher)?;
         let channels = json_text("channels", &self.route.channels)?;
         let (revision, created_at, updated_at) = (self.revision, self.created_at, self.updated_at);
         let mut values =

@@ -4,7 +4,7 @@ use super::{StoreError, Tx};
 use crate::params;
 use hyperverge_control_base::keys::Keys;
 use hyperverge_control_core::ids::{OrganisationId, UserId};
-use hyperverge_control_core::people::second_factor::SecondFactor;
+use hyperverge_control_core::people::second_factor::TotpSecret;
 
 /// Returns the encryption context that binds an encrypted 2FA secret to its user.
 pub fn sealed_factor_place(organisation: OrganisationId, user: UserId) -> String {
@@ -16,11 +16,11 @@ pub async fn put(
     tx: &mut Tx,
     keys: &Keys,
     (organisation, user): (OrganisationId, UserId),
-    factor: &SecondFactor,
+    factor: &TotpSecret,
 ) -> Result<(), StoreError> {
     const SQL: &str = "UPDATE users SET sealed_factor = $3, factor_step = NULL
         WHERE organisation_id = $1 AND id = $2";
-    let sealed = keys.seal(sealed_factor_place(organisation, user).as_bytes(), factor.bytes());
+    let sealed = keys.seal(sealed_factor_place(organisation, user).as_bytes(), factor.as_bytes());
     tx.execute(SQL, params![organisation, user, sealed]).await.map(drop)
 }
 
@@ -30,7 +30,7 @@ pub async fn get(
     tx: &mut Tx,
     keys: &Keys,
     (organisation, user): (OrganisationId, UserId),
-) -> Result<Option<(SecondFactor, Option<i64>)>, StoreError> {
+) -> Result<Option<(TotpSecret, Option<i64>)>, StoreError> {
     const SQL: &str = "SELECT sealed_factor, factor_step FROM users
         WHERE organisation_id = $1 AND id = $2 AND sealed_factor IS NOT NULL";
     let Some(row) = tx.fetch_optional(SQL, params![organisation, user]).await? else {
@@ -42,7 +42,7 @@ pub async fn get(
     let secret = keys
         .open_sealed(place.as_bytes(), &sealed)
         .map_err(|error| StoreError::Column { column: "sealed_factor", source: Box::new(error) })?;
-    Ok(Some((SecondFactor::from_bytes(secret), row.get("factor_step")?)))
+    Ok(Some((TotpSecret::from_bytes(secret), row.get("factor_step")?)))
 }
 
 /// Records the time step of a used code. Returns `false` if that step or a later step was already

@@ -4,7 +4,7 @@
 use super::results::Direction;
 use super::{StoreError, Tx};
 use crate::params;
-use hyperverge_control_core::series::{Day, Summary, Unreadable};
+use hyperverge_control_core::series::{DaySegment, DaySummary, UnpackError};
 use std::ops::RangeInclusive;
 
 /// An encoded segment and its summary, ready to be written.
@@ -18,12 +18,12 @@ pub struct PackedDay {
 
 impl PackedDay {
     /// Encodes and summarises one day's checks.
-    pub fn new(day: i64, content: &Day) -> Self {
+    pub fn new(day: i64, content: &DaySegment) -> Self {
         Self {
             day,
             checks: content.checks().len() as i64,
             segment: content.pack(),
-            summary: Summary::of(content).pack(),
+            summary: DaySummary::from_segment(content).pack(),
         }
     }
 }
@@ -41,7 +41,7 @@ pub async fn put(tx: &mut Tx, series: i64, packed: PackedDay) -> Result<(), Stor
 }
 
 /// Loads and unpacks the segment for one day.
-pub async fn get(tx: &mut Tx, series: i64, day: i64) -> Result<Option<Day>, StoreError> {
+pub async fn get(tx: &mut Tx, series: i64, day: i64) -> Result<Option<DaySegment>, StoreError> {
     let found = next(tx, series, day..=day, Direction::OldestFirst).await?;
     Ok(found.map(|(_, day)| day))
 }
@@ -52,7 +52,7 @@ pub async fn next(
     series: i64,
     days: RangeInclusive<i64>,
     direction: Direction,
-) -> Result<Option<(i64, Day)>, StoreError> {
+) -> Result<Option<(i64, DaySegment)>, StoreError> {
     const OLDEST: &str = "SELECT day, body FROM segments
         WHERE series = $1 AND day BETWEEN $2 AND $3 ORDER BY day LIMIT 1";
     const NEWEST: &str = "SELECT day, body FROM segments
@@ -64,7 +64,7 @@ pub async fn next(
     let row = tx.fetch_optional(sql, params![series, *days.start(), *days.end()]).await?;
     row.map(|row| {
         let body: Vec<u8> = row.get("body")?;
-        Ok((row.get("day")?, Day::unpack(&body).map_err(unreadable)?))
+        Ok((row.get("day")?, DaySegment::unpack(&body).map_err(unreadable)?))
     })
     .transpose()
 }
@@ -74,11 +74,11 @@ pub async fn span(
     tx: &mut Tx,
     series: i64,
     days: RangeInclusive<i64>,
-) -> Result<Vec<Day>, StoreError> {
+) -> Result<Vec<DaySegment>, StoreError> {
     const SQL: &str = "SELECT body FROM segments
         WHERE series = $1 AND day BETWEEN $2 AND $3 ORDER BY day";
     let rows = tx.fetch_all(SQL, params![series, *days.start(), *days.end()]).await?;
-    rows.iter().map(|row| Day::unpack(&row.get::<Vec<u8>>("body")?).map_err(unreadable)).collect()
+    rows.iter().map(|row| DaySegment::unpack(&row.get::<Vec<u8>>("body")?).map_err(unreadable)).collect()
 }
 
 /// Returns the daily summaries in `days`, oldest first.
@@ -86,18 +86,18 @@ pub async fn summaries(
     tx: &mut Tx,
     series: i64,
     days: RangeInclusive<i64>,
-) -> Result<Vec<(i64, Summary)>, StoreError> {
+) -> Result<Vec<(i64, DaySummary)>, StoreError> {
     const SQL: &str = "SELECT day, body FROM summaries
         WHERE series = $1 AND day BETWEEN $2 AND $3 ORDER BY day";
     let rows = tx.fetch_all(SQL, params![series, *days.start(), *days.end()]).await?;
     rows.iter()
         .map(|row| {
             let body: Vec<u8> = row.get("body")?;
-            Ok((row.get("day")?, Summary::unpack(&body).map_err(unreadable)?))
+            Ok((row.get("day")?, DaySummary::unpack(&body).map_err(unreadable)?))
         })
         .collect()
 }
 
-pub(super) fn unreadable(error: Unreadable) -> StoreError {
+pub(super) fn unreadable(error: UnpackError) -> StoreError {
     StoreError::Column { column: "body", source: Box::new(error) }
 }

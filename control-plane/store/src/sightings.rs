@@ -6,7 +6,7 @@ use crate::params;
 use hyperverge_control_core::correlation::{RegionAssignment, StateRow};
 use hyperverge_control_core::ids::{MonitorId, OrganisationId, RegionId};
 use hyperverge_control_core::time::{TimeDelta, Timestamp, TimestampMicros};
-use hyperverge_control_core::vantage::AgentRegion;
+use hyperverge_control_core::vantage::AssignmentState;
 use std::collections::{BTreeMap, BTreeSet};
 
 /// Returns the IP address at which each region last reached each monitor's target, ignoring results
@@ -76,7 +76,7 @@ pub async fn seats(
     tx: &mut Tx,
     organisation_id: OrganisationId,
     monitor_ids: Vec<MonitorId>,
-) -> Result<Vec<AgentRegion>, StoreError> {
+) -> Result<Vec<AssignmentState>, StoreError> {
     let sql = crate::among!(tx, "SELECT a.monitor_id, a.region_id, a.agent_id, a.revision, a.first_slot,
             a.anchor_ms, a.interval_ms, a.first_due_ms, g.complete_through, g.discredited_at
         FROM assignments a CROSS JOIN agents g
@@ -118,19 +118,19 @@ fn seat(
     row: &Row,
     states: &mut BTreeMap<(MonitorId, RegionId), StateRow>,
     answered: &Answered,
-) -> Result<AgentRegion, StoreError> {
+) -> Result<AssignmentState, StoreError> {
     let (monitor_id, region_id) = (row.get("monitor_id")?, row.get("region_id")?);
     let (revision, agent_id): (i64, String) = (row.get("revision")?, row.get("agent_id")?);
-    Ok(AgentRegion {
+    Ok(AssignmentState {
         monitor_id,
         region_id,
-        answered: answered.get(&(monitor_id, region_id, revision, agent_id.clone())).copied(),
+        confirmed_healthy_at: answered.get(&(monitor_id, region_id, revision, agent_id.clone())).copied(),
         agent_id,
-        held: RegionAssignment {
+        assignment: RegionAssignment {
             revision,
             first_slot: row.get("first_slot")?,
             slots: super::assignments::slots(row)?,
-            predecessor_through: None,
+            predecessor_complete_through: None,
             complete_through: row.get("complete_through")?,
             distrusted: row.get::<Option<Timestamp>>("discredited_at")?.is_some(),
         },

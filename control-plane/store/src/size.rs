@@ -2,8 +2,8 @@
 
 use super::{Dialect, StoreError, Tx};
 use crate::params;
-use hyperverge_control_core::capacity::Measured;
-use hyperverge_control_core::series::day_of;
+use hyperverge_control_core::capacity::StorageUsage;
+use hyperverge_control_core::series::epoch_day;
 use std::path::Path;
 
 /// Approximate number of series sampled to estimate growth.
@@ -15,7 +15,7 @@ const DAYS: i64 = 7;
 #[derive(Debug, Clone, Copy, PartialEq)]
 pub struct Size {
     pub database_bytes: i64,
-    pub measured: Measured,
+    pub measured: StorageUsage,
 }
 
 /// Measures the database. On SQLite, pass the database path as `file` to include free disk space.
@@ -45,7 +45,7 @@ pub async fn size(tx: &mut Tx, file: Option<&Path>) -> Result<Size, StoreError> 
     let count = tx.fetch_optional("SELECT COUNT(*) AS n FROM series", params![]).await?;
     let count: i64 = count.map_or(Ok(0), |row| row.get("n"))?;
     let one_of = (count / SAMPLE).max(1);
-    let today = day_of(tx.now().await?.to_micros());
+    let today = epoch_day(tx.now().await?.to_micros());
     let row = tx.fetch_optional(GROWTH, params![today - DAYS, today - 1, one_of]).await?;
     let row = row.ok_or(StoreError::Conflict)?;
     let days = row.get::<i64>("distinct_days")?.max(1) as f64;
@@ -53,9 +53,9 @@ pub async fn size(tx: &mut Tx, file: Option<&Path>) -> Result<Size, StoreError> 
 
     let oldest = tx.fetch_optional(OLDEST, params![one_of]).await?;
     let oldest: Option<i64> = oldest.map_or(Ok(None), |row| row.get("day"))?;
-    let measured = Measured {
-        result_bytes_a_day: a_day(row.get("results")?),
-        summary_bytes_a_day: a_day(row.get("summaries")?),
+    let measured = StorageUsage {
+        result_bytes_per_day: a_day(row.get("results")?),
+        summary_bytes_per_day: a_day(row.get("summaries")?),
         stored_days: oldest.map_or(0, |day| today - day),
         free_bytes: file.and_then(free).map(|free| free + unused),
     };

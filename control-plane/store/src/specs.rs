@@ -36,12 +36,12 @@ pub(super) async fn store(
         Ok::<_, StoreError>(json.map(|json| seal(keys, organisation, monitor, &json)))
     };
     let sealed = encrypted(spec)?;
-    if named::monitor_names(spec).is_empty() {
+    if named::monitor_references(spec).is_empty() {
         return Ok(Stored { open, filled: sealed.clone(), sealed });
     }
 
     let secrets = uses::values(tx, keys, organisation, monitor).await?;
-    let filled = named::fill_monitor(spec, &secrets)
+    let filled = named::substitute_monitor_secrets(spec, &secrets)
         .map_err(|problems| unreadable(std::io::Error::other(format!("{problems:?}"))))?;
     Ok(Stored { open, sealed, filled: encrypted(&filled)? })
 }

@@ -7,9 +7,9 @@ use super::{Record, Row, StoreError, Table, Tx, Value, json_text, monitor_names}
 use crate::limits;
 use crate::params;
 use hyperverge_control_core::ids::{IncidentId, MonitorId, OrganisationId, SuppressionId, UserId};
-use hyperverge_control_core::notification::coverage::{Coverage, covered};
+use hyperverge_control_core::notification::coverage::{Coverage, covered_periods};
 use hyperverge_control_core::notification::name_changes::NameChanges;
-use hyperverge_control_core::notification::repeat::Repeats;
+use hyperverge_control_core::notification::repeat::Recurrence;
 use hyperverge_control_core::notification::suppression::Suppression;
 use hyperverge_control_core::time::{TimeDelta, Timestamp};
 use std::collections::BTreeMap;
@@ -20,7 +20,7 @@ use std::ops::Range;
 pub struct StoredSuppression {
     /// The suppression itself, or its first occurrence if it recurs.
     pub suppression: Suppression,
-    pub repeats: Option<Repeats>,
+    pub repeats: Option<Recurrence>,
     pub name_changes: NameChanges,
     /// Revision number, starting at 1. Also used as the ETag.
     pub revision: i64,
@@ -54,7 +54,7 @@ impl StoredSuppression {
         let Some(repeats) = &self.repeats else { return Vec::from([first]) };
         // Clamp to the creation time, so that an occurrence already in progress doesn't apply
         // retroactively.
-        let times = repeats.times(&first, range).into_iter();
+        let times = repeats.occurrences(&first, range).into_iter();
         let times = times.map(|time| time.start.max(self.created_at)..time.end);
         times.filter(|time| time.start < time.end.min(range.end)).collect()
     }
@@ -223,20 +223,20 @@ async fn covered_times(
     for row in &tx.fetch_all(sql, values).await? {
         let row = read(row)?;
         let matchers = &row.suppression.matchers;
-        coverage.extend(Coverage::of(matchers, &row.name_changes, &row.times(range), range));
+        coverage.extend(Coverage::from_suppression(matchers, &row.name_changes, &row.times(range), range));
     }
 
     if coverage.is_empty() {
         return Ok(BTreeMap::new());
     }
     let identities = monitor_names::identities(tx, organisation, monitors, range).await?;
-    Ok(identities.iter().map(|(id, identities)| (*id, covered(&coverage, identities))).collect())
+    Ok(identities.iter().map(|(id, identities)| (*id, covered_periods(&coverage, identities))).collect())
 }
 
 fn read(row: &Row) -> Result<StoredSuppression, StoreError> {
     let over_at: Timestamp = row.get("ends_at")?;
     let repeats = match row.get::<Option<String>>("repeats")? {
-        Some(_) => Some(Repeats { until: over_at, ..row.json("repeats")? }),
+        Some(_) => Some(Recurrence { until: over_at, ..row.json("repeats")? }),
         None => None,
     };
 

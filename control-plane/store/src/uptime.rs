@@ -6,7 +6,7 @@ use crate::params;
 use hyperverge_control_core::correlation::Verdict;
 use hyperverge_control_core::ids::{MonitorId, OrganisationId};
 use hyperverge_control_core::time::Timestamp;
-use hyperverge_control_core::uptime::{PastIncident, VerdictChange};
+use hyperverge_control_core::uptime::{LegacyIncident, VerdictChange};
 use serde_json::json;
 use std::collections::BTreeMap;
 use std::ops::Range;
@@ -135,21 +135,21 @@ pub async fn past_incidents(
     tx: &mut Tx,
     organisation_id: OrganisationId,
     monitor_id: MonitorId,
-) -> Result<Vec<PastIncident>, StoreError> {
+) -> Result<Vec<LegacyIncident>, StoreError> {
     const SQL: &str = "SELECT i.id, i.started_at, i.resolved_at, e.at, e.verdict FROM incidents i
         JOIN incident_events e ON e.organisation_id = i.organisation_id AND e.incident_id = i.id
         WHERE i.organisation_id = $1 AND i.subject_kind = 'monitor' AND i.subject_id = $2
             AND e.kind IN ('opened', 'widened', 'narrowed', 'changed')
         ORDER BY i.started_at, i.id, e.number";
 
-    let mut incidents: Vec<(MonitorId, PastIncident)> = Vec::new();
+    let mut incidents: Vec<(MonitorId, LegacyIncident)> = Vec::new();
     for row in &tx.fetch_all(SQL, params![organisation_id, monitor_id.to_string()]).await? {
         let (id, event) = (row.get("id")?, (row.get("at")?, row.word("verdict")?));
         if let Some((_, last)) = incidents.last_mut().filter(|(last, _)| *last == id) {
             last.verdicts.push(event);
             continue;
         }
-        let incident = PastIncident {
+        let incident = LegacyIncident {
             started_at: row.get("started_at")?,
             verdicts: vec![event],
             resolved_at: row.get("resolved_at")?,

@@ -3,7 +3,7 @@
 
 use super::{Row, StoreError, Tx, listed_id, rows_text};
 use crate::{from_row, params};
-use hyperverge_control_core::correlation::Ability;
+use hyperverge_control_core::correlation::VoteEligibility;
 use hyperverge_control_core::history::{RegionAbility, Revocation};
 use hyperverge_control_core::ids::{MonitorId, OrganisationId, RegionId};
 use hyperverge_control_core::time::Timestamp;
@@ -46,7 +46,7 @@ pub async fn abilities(
     tx: &mut Tx,
     organisation_id: OrganisationId,
     monitor_ids: Vec<MonitorId>,
-) -> Result<BTreeMap<(MonitorId, RegionId), Ability>, StoreError> {
+) -> Result<BTreeMap<(MonitorId, RegionId), VoteEligibility>, StoreError> {
     if monitor_ids.is_empty() {
         return Ok(BTreeMap::new());
     }
@@ -58,7 +58,7 @@ pub async fn abilities(
             AND a.monitor_id = m.id AND a.revision >= m.target_revision
         WHERE m.organisation_id = $1 AND m.id ", uuids "$2", " GROUP BY a.monitor_id, a.region_id");
     let read = |row: &Row| {
-        let ability = from_row!(row => Ability {
+        let ability = from_row!(row => VoteEligibility {
             get: able_at, assigned_at;
             .. has_refused: row.get::<i64>("refusals")? > 0, is_revoked: false,
         });

@@ -13,7 +13,7 @@
 use criterion::{Criterion, Throughput, criterion_group, criterion_main};
 use hyperverge_control_core::assignment::Slots;
 use hyperverge_control_core::correlation::{
-    CheckReport, Evaluation, MonitorRegion, Newest, RegionAssignment, Scope, SlotReport, StateRow,
+    CheckReport, Evaluation, MonitorRegion, LatestCheck, RegionAssignment, Scope, SlotReport, StateRow,
     StreakCounter, Thresholds, Verdict, evaluate, view,
 };
 use hyperverge_control_core::ids::IncidentId;
@@ -31,7 +31,7 @@ const RESULTS: usize = 1_000;
 const MONITORS: u128 = 2_800;
 const REGIONS: [&str; 3] = ["ap-south", "eu-west", "us-east"];
 const THRESHOLDS: Thresholds =
-    Thresholds { fail_after: 2, recover_after: 2, stale_after_ms: TimeDelta::from_mins(3) };
+    Thresholds { fail_after: 2, recover_after: 2, stale_after: TimeDelta::from_mins(3) };
 const INTERVAL_MS: TimeDelta = TimeDelta::from_mins(1);
 
 fn slots() -> Slots {
@@ -55,10 +55,10 @@ fn check(slots_ago: i64, outcome: Outcome) -> SlotReport {
 fn after_failures(failures: i64) -> Option<StateRow> {
     let before = NOW.div_euclid(INTERVAL_MS) - failures;
     let newest =
-        Newest { slot: before - 1, started_at: Timestamp::UNIX_EPOCH + (before - 1) * INTERVAL_MS };
+        LatestCheck { slot: before - 1, started_at: Timestamp::UNIX_EPOCH + (before - 1) * INTERVAL_MS };
     let mut track = StreakCounter::new(1, THRESHOLDS, None, Some(newest));
     for ago in (0..failures).rev() {
-        track.step(&check(ago, Outcome::Fail), NOW);
+        track.record(&check(ago, Outcome::Fail), NOW);
     }
     track.into_row()
 }
@@ -69,20 +69,20 @@ fn vote(rows: [Option<StateRow>; 3]) -> Evaluation {
             revision: 1,
             first_slot: 0,
             slots: slots(),
-            predecessor_through: None,
+            predecessor_complete_through: None,
             complete_through: Some(NOW),
             distrusted: false,
         };
         let seat = MonitorRegion {
             region: (*region).to_owned(),
             region_id: None,
-            held: Some(held),
+            assignment: Some(held),
             row,
-            differs: None,
-            no_vote: None,
-            rate: None,
+            mismatch: None,
+            vote_exclusion: None,
+            failure_rate: None,
         };
-        view(&seat, THRESHOLDS.stale_after_ms, NOW)
+        view(&seat, THRESHOLDS.stale_after, NOW)
     });
     evaluate(seats.collect(), Quorum::Majority)
 }
@@ -90,25 +90,25 @@ fn vote(rows: [Option<StateRow>; 3]) -> Evaluation {
 fn decide(name: &str, evaluation: Evaluation) -> Option<incident::Change> {
     let input = incident::Input {
         name: name.to_owned(),
-        open: None,
+        open_incident: None,
         evaluation,
-        group_wait_ms: TimeDelta::from_secs(5),
+        group_wait: TimeDelta::from_secs(5),
         labels: BTreeMap::new(),
-        flap: flap::Rule {
+        flap: flap::FlapRule {
             changes: 4,
-            within_ms: TimeDelta::from_mins(30),
-            settle_ms: TimeDelta::from_mins(10),
+            window: TimeDelta::from_mins(30),
+            settle: TimeDelta::from_mins(10),
         },
-        turns: Vec::new(),
+        transitions: Vec::new(),
         settle_until: None,
-        wait_ended_by: None,
+        settle_skipped_by: None,
         unknown_since: None,
         recovered_at: None,
-        recheck_ms: None,
-        notify_after_ms: None,
-        is_rate_off: false,
+        recovery_window: None,
+        notify_after: None,
+        failure_rate_disabled: false,
         rule: None,
-        revoked: Default::default(),
+        revoked_regions: Default::default(),
     };
     incident::plan(&input, NOW).change
 }
@@ -119,7 +119,7 @@ fn batch(steps: &[SlotReport]) -> usize {
     let mut changes = 0;
     for step in steps {
         let mut track = StreakCounter::new(1, THRESHOLDS, None, None);
-        track.step(step, NOW);
+        track.record(step, NOW);
         let Some(row) = track.into_row() else { continue };
         let down =
             StateRow { state: hyperverge_control_core::correlation::RegionState::Down, ..row };
@@ -156,26 +156,26 @@ fn candidate(
         started_at: change.started_at,
         resolved: false,
         paged: false,
-        is_unheard: false,
-        failed_at: None,
+        is_undelivered: false,
+        quorum_failed_at: None,
         others_healthy_at: None,
         notified_by_region: false,
-        before_upgrade: false,
-        found_late: false,
-        recovers: false,
-        is_collected: false,
+        predates_upgrade: false,
+        detected_late: false,
+        is_recovering: false,
+        has_waited_for_group: false,
         severity: None,
         notify_at: None,
         ended_at: None,
-        was_covered: false,
+        was_fully_suppressed: false,
         group: None,
-        waiting: vec![paging::Waiting {
+        pending: vec![paging::PendingIntent {
             event_number: 1,
             kind: intent.kind,
             due_at: NOW,
-            quiet: intent.quiet,
+            is_low_priority: intent.is_low_priority,
         }],
-        traits: paging::Traits {
+        attributes: paging::GroupingAttributes {
             host: Some(format!("shop-{number}.example")),
             addresses: BTreeSet::from([format!("198.51.100.{}", number % 8)]),
             networks: BTreeSet::from(["198.51.100.0/24".to_owned()]),
@@ -184,25 +184,25 @@ fn candidate(
             regions: BTreeSet::new(),
         },
         parents: Vec::new(),
-        interval_ms: INTERVAL_MS,
-        recheck_ms: INTERVAL_MS + TimeDelta::from_secs(10),
+        interval: INTERVAL_MS,
+        recovery_window: INTERVAL_MS + TimeDelta::from_secs(10),
         suppression: None,
     }
 }
 
-fn watch(number: u128) -> vantage::Watch {
-    vantage::Watch {
+fn watch(number: u128) -> vantage::ObservedTarget {
+    vantage::ObservedTarget {
         host: format!("shop-{number}.example"),
         network: Some("198.51.100.0/24".to_owned()),
-        needed: 2,
-        settles_ms: TimeDelta::from_secs(25),
-        seats: REGIONS
+        quorum: 2,
+        peer_wait: TimeDelta::from_secs(25),
+        observations: REGIONS
             .iter()
-            .map(|region| vantage::Look {
+            .map(|region| vantage::AgentObservation {
                 agent: (*region).to_owned(),
                 failing_since: Some(NOW),
-                well_since: None,
-                at: NOW,
+                healthy_since: None,
+                observed_at: NOW,
             })
             .collect(),
     }
@@ -223,17 +223,17 @@ fn outage() -> usize {
         id: (*region).to_owned(),
         region_id: (*region).to_owned(),
         distrusted_at: None,
-        assigned: true,
+        has_assignments: true,
     });
-    let fleet = vantage::Input {
+    let fleet = vantage::TrustInput {
         agents: agents.collect(),
-        watches: (0..MONITORS).map(watch).collect(),
-        open: BTreeSet::new(),
+        targets: (0..MONITORS).map(watch).collect(),
+        open_incidents: BTreeSet::new(),
     };
-    assert!(vantage::plan(&fleet, NOW).is_empty());
+    assert!(vantage::plan_trust(&fleet, NOW).is_empty());
 
     let input = paging::Input { candidates, ..paging::Input::default() };
-    paging::plan(&input, NOW).sends.len()
+    paging::plan(&input, NOW).announcements.len()
 }
 
 fn upstream(criterion: &mut Criterion) {

@@ -14,10 +14,10 @@
 )]
 
 use hyperverge_control_base::clock;
-use hyperverge_control_core::history::Through;
+use hyperverge_control_core::history::BatchWatermark;
 use hyperverge_control_core::ids::{MonitorId, OrganisationId};
 use hyperverge_control_core::results::NewResult;
-use hyperverge_control_core::series::{DAY_US, Day, StoredCheck, day_of};
+use hyperverge_control_core::series::{DAY_US, DaySegment, StoredCheck, epoch_day};
 use hyperverge_control_core::time::{Micros, TimeDelta, Timestamp, TimestampMicros};
 use hyperverge_control_core::uptime::Timeline;
 use hyperverge_control_store::results::{self, Origin};
@@ -66,21 +66,21 @@ fn day(random: &mut StdRng, day: i64, interval: i64) -> Vec<StoredCheck> {
             StoredCheck {
                 agent_id: agent_id.clone(),
                 received_at,
-                through: Through::Said(
+                complete_through: BatchWatermark::Reported(
                     received_at - TimeDelta::from_millis(random.random_range(100..1_500)),
                 ),
                 row: NewResult {
                     revision: 1,
                     slot: due_us / (interval * 1_000_000),
-                    due_us: TimestampMicros::from_micros(due_us),
-                    started_us: TimestampMicros::from_micros(started_us),
-                    ended_us: TimestampMicros::from_micros(ended_us),
+                    due: TimestampMicros::from_micros(due_us),
+                    started: TimestampMicros::from_micros(started_us),
+                    ended: TimestampMicros::from_micros(ended_us),
                     outcome: 1,
-                    resolve_us,
-                    connect_us,
-                    tls_us,
-                    processing_us,
-                    transfer_us,
+                    resolve: resolve_us,
+                    connect: connect_us,
+                    tls: tls_us,
+                    processing: processing_us,
+                    transfer: transfer_us,
                     address: Some("192.0.2.7:443".to_owned()),
                     status: Some(200),
                     certificate_expires_s: Some(2_000_000_000),
@@ -94,7 +94,7 @@ fn day(random: &mut StdRng, day: i64, interval: i64) -> Vec<StoredCheck> {
 }
 
 fn packed(random: &mut StdRng, number: i64, interval: i64) -> PackedDay {
-    let mut content = Day::default();
+    let mut content = DaySegment::default();
     content.add(day(random, number, interval));
     PackedDay::new(number, &content)
 }
@@ -239,8 +239,8 @@ async fn chart(
     let from_us = (until_us - step_us * points as i64).floor(step_us);
     for series in series::of_monitor(tx, organisation, monitor, None).await.unwrap() {
         let chart = charts::chart(tx, &series, from_us, step_us, points).await.unwrap();
-        assert!(chart.successes().1 > 0);
-        std::hint::black_box(chart.points());
+        assert!(chart.success_and_total_counts().1 > 0);
+        std::hint::black_box(chart.into_points());
     }
 }
 
@@ -248,7 +248,7 @@ async fn charts_of_many(dir: &std::path::Path) {
     let store = open(dir, "charts.db").await;
     let organisation = clock::new_id();
     let monitors: Vec<MonitorId> = (0..MONITORS).map(|_| clock::new_id()).collect();
-    let today = day_of(store.now().await.unwrap().to_micros());
+    let today = epoch_day(store.now().await.unwrap().to_micros());
     let began = clock::monotonic();
     fill(&store, dir, organisation, &monitors, today).await;
     println!(
@@ -289,7 +289,7 @@ async fn charts_of_many(dir: &std::path::Path) {
             for day in 0..DAYS {
                 let begin = from + TimeDelta::from_days(day);
                 std::hint::black_box(
-                    Timeline::of(changes).spent(begin..begin + TimeDelta::from_days(1)),
+                    Timeline::from_verdicts(changes).time_spent(begin..begin + TimeDelta::from_days(1)),
                 );
             }
         }
@@ -327,7 +327,7 @@ async fn compaction_speed(dir: &std::path::Path) {
             complete_through: None,
         };
         let monitor_id = clock::new_id();
-        let made = day(&mut random, day_of(now.to_micros()) - 2, 30);
+        let made = day(&mut random, epoch_day(now.to_micros()) - 2, 30);
         let rows: Vec<NewResult> =
             made.into_iter().take(1_440).map(|one| NewResult { monitor_id, ..one.row }).collect();
         checks += results::insert(&mut tx, &origin, &rows).await.unwrap();

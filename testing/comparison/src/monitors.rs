@@ -1,6 +1,6 @@
 //! Generates monitors and signed assignment sets for the agent under test.
 //!
-//! Slots are anchored with the production logic (`Slots::spread` and `on_tick`), so arrivals are as
+//! Slots are anchored with the production logic (`Slots::staggered` and `on_tick`), so arrivals are as
 //! uneven as in a real region.
 
 use crate::clock;
@@ -118,13 +118,13 @@ impl Workload {
 
 /// Returns the schedule of monitor `index` in a workload of `count` monitors.
 pub(crate) fn slots(index: u32, interval_ms: u64, count: usize) -> Slots {
-    Slots::spread(
+    Slots::staggered(
         MonitorId::from_uuid(id(index)),
         TimeDelta::from_millis(i64::try_from(interval_ms).unwrap_or(i64::MAX)),
         0,
         1,
     )
-    .on_tick(count)
+    .align_to_tick(count)
 }
 
 /// Returns the offset of the wall-clock time `at_ms` from the nearest slot. Positive values are

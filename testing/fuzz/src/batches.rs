@@ -18,8 +18,8 @@ pub(crate) fn target() -> Target {
     let order = ConfirmationOrder {
         monitor_id: ID,
         revision: 1,
-        failures: 2,
-        asked_at: Timestamp::UNIX_EPOCH,
+        max_failures: 2,
+        requested_at: Timestamp::UNIX_EPOCH,
     };
     // Cover both rows with absolute timestamps and rows timed relative to the host's boot.
     let validators = [None, Some(BootId::from_uuid(ID.as_uuid()))].map(|boot| {
@@ -35,8 +35,8 @@ pub(crate) fn target() -> Target {
         let Ok(ResultBatch { rows, missed, .. }) = ResultBatch::decode(input) else { return false };
         let mut accepted = 0;
         for validator in &validators {
-            accepted += missed.iter().filter(|range| validator.missed(range).is_ok()).count();
-            for stored in rows.iter().filter_map(|row| validator.row(row).ok()) {
+            accepted += missed.iter().filter(|range| validator.validate_missed(range).is_ok()).count();
+            for stored in rows.iter().filter_map(|row| validator.validate_row(row).ok()) {
                 let details = wire::Details::decode(&stored.row.details.unwrap_or_default()[..]);
                 drop(serde_json::to_string(&Details::from_wire(&details.expect("stored details"))));
                 accepted += 1;

@@ -3,7 +3,7 @@
 
 use crate::Target;
 use hyperverge_control_core::secrets::named::{
-    NamedSecret, VALUE_BYTES, check_monitor, fill_monitor,
+    NamedSecret, MAX_VALUE_BYTES, validate_monitor, substitute_monitor_secrets,
 };
 use hyperverge_control_core::secrets::redact;
 use hyperverge_protocol::limits::{MAX_MESSAGE_BYTES, MAX_SAMPLE_BYTES};
@@ -35,12 +35,12 @@ fn expand(input: &[u8]) -> bool {
     let flow = json!({ "name": "a", "kind": "flow", "target": "https://a.example", "flow": { "steps": steps } });
     let Ok(spec) = serde_json::from_value::<MonitorSpec>(flow) else { return false };
     let (name, hosts) = ("K".to_owned(), vec!["a.example".to_owned()]);
-    let secrets = [("k".to_owned(), NamedSecret { name, hosts, value: "\"".repeat(VALUE_BYTES) })];
+    let secrets = [("k".to_owned(), NamedSecret { name, hosts, value: "\"".repeat(MAX_VALUE_BYTES) })];
 
     expand_template(&text, |name| time(name, 0).unwrap_or_default());
-    check_monitor(&redact(&spec), None, Vec::new());
-    check_monitor(&spec, None, Vec::new()).is_empty()
-        && fill_monitor(&spec, &secrets.into()).is_ok()
+    validate_monitor(&redact(&spec), None, Vec::new());
+    validate_monitor(&spec, None, Vec::new()).is_empty()
+        && substitute_monitor_secrets(&spec, &secrets.into()).is_ok()
 }
 
 fn hide(input: &[u8]) -> bool {

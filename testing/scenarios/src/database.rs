@@ -2,7 +2,7 @@
 //! each other.
 
 use anyhow::{Context, Result};
-use hyperverge_control_core::series::Day;
+use hyperverge_control_core::series::DaySegment;
 use sqlx::sqlite::{SqliteConnectOptions, SqlitePoolOptions};
 use sqlx::{Connection, Row, SqlitePool};
 use std::collections::BTreeMap;
@@ -152,8 +152,8 @@ impl Database {
 
         for row in sqlx::query(DAYS).fetch_all(&mut *look).await? {
             let (monitor, region): (Uuid, String) = (row.try_get(0)?, row.try_get(1)?);
-            let day = Day::unpack(&row.try_get::<Vec<u8>, _>(2)?)?;
-            for check in day.checks().iter().filter(|check| check.burst_index == 0) {
+            let day = DaySegment::unpack(&row.try_get::<Vec<u8>, _>(2)?)?;
+            for check in day.checks().iter().filter(|check| check.confirmation_index == 0) {
                 let (region, revision) = (region.clone(), check.revision);
                 let series = slots.entry(Series { monitor, region, revision }).or_default();
                 series.entry(check.slot).or_insert(1);

@@ -5,11 +5,11 @@ use crate::scenario::Scenario;
 use crate::world::{Options, World};
 use hyperverge_control_core::ids::{DeliveryId, IncidentId};
 use hyperverge_control_core::notification::{
-    ChannelConfig, ChannelKind, Circumstances, Content, Notice, NoticeKind, Outgoing, Payload,
+    ChannelConfig, ChannelKind, DeliveryContext, Content, Notice, NoticeKind, OutgoingMessage, Payload,
     compose,
 };
 use hyperverge_control_core::time::Timestamp;
-use hyperverge_control_core::time_text::utc;
+use hyperverge_control_core::time_text::format_utc;
 use serde_json::{Value, json};
 use std::collections::BTreeMap;
 
@@ -28,10 +28,10 @@ pub fn page(scenario: &Scenario) -> String {
         let channels: Vec<&str> = channels.collect();
         let outgoing = outgoing(notice, openings.get(&notice.incident_id), &channels, now);
 
-        let (when, to) = (utc(Timestamp::from_millis(now)), channels.join(", "));
+        let (when, to) = (format_utc(Timestamp::from_millis(now)), channels.join(", "));
         page.push_str(&format!("\n## {when}, to {to}\n\n"));
         page.push_str(&format!("Subject: **{}**\n\n", outgoing.message.headline));
-        let text = outgoing.message.text("(why the reader gets it)");
+        let text = outgoing.message.to_plain_text("(why the reader gets it)");
         page.push_str(&format!("```text\n{}\n```\n", text.trim_end()));
         page.push_str(&format!("\n```json\n{:#}\n```\n", webhook(&outgoing)));
         if sent.kind == NoticeKind::Opened {
@@ -41,14 +41,14 @@ pub fn page(scenario: &Scenario) -> String {
     page
 }
 
-fn outgoing(notice: &Notice, opening: Option<&Notice>, channels: &[&str], now: i64) -> Outgoing {
-    let circumstances = Circumstances {
-        made_at: Timestamp::from_millis(now),
+fn outgoing(notice: &Notice, opening: Option<&Notice>, channels: &[&str], now: i64) -> OutgoingMessage {
+    let circumstances = DeliveryContext {
+        created_at: Timestamp::from_millis(now),
         now: Timestamp::from_millis(now),
         replayed: false,
-        standing: None,
+        incident_state: None,
     };
-    Outgoing {
+    OutgoingMessage {
         id: DeliveryId::nil(),
         channel_name: channels.first().copied().unwrap_or_default().to_owned(),
         recipient: String::new(),
@@ -61,7 +61,7 @@ fn outgoing(notice: &Notice, opening: Option<&Notice>, channels: &[&str], now: i
     }
 }
 
-fn webhook(outgoing: &Outgoing) -> Value {
+fn webhook(outgoing: &OutgoingMessage) -> Value {
     let config = json!({ "url": "https://receiver.example.com/" });
     let config = ChannelConfig::stored(ChannelKind::Webhook, config).ok();
     match config.map(|config| config.payload(outgoing)) {

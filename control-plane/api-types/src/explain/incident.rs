@@ -4,7 +4,7 @@ use crate::{
     ConfirmationRound, ExplainedCheck, ExplainedDelivery, GroupCause, GroupMember, Incident,
     PlannedNotification, SkippedConfirmation, Timestamp, VoteCount, Word,
 };
-use hyperverge_control_core::explain::{Replayed as ReplayResult, Role as GroupRole};
+use hyperverge_control_core::explain::{ReplayOutcome as ReplayResult, Role as GroupRole};
 use hyperverge_control_core::paging::GroupState;
 use serde::{Deserialize, Serialize};
 use uuid::Uuid;

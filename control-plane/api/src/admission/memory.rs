@@ -42,7 +42,7 @@ impl Memory {
         let mut bytes = lock(bytes);
         let missing = self.0.counted(*bytes + more) - self.0.counted(*bytes);
         if missing > 0 {
-            let taken = lock(&api.admission.memory).take(*organisation, missing, self.0.share());
+            let taken = lock(&api.admission.memory).try_reserve(*organisation, missing, self.0.share());
             taken.map_err(|_| refusal(&api.shared.metrics, RequestLimit::Memory, RETRY_AFTER))?;
         }
         *bytes += more;

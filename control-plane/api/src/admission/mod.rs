@@ -21,7 +21,7 @@ use http::StatusCode;
 use hyperverge_control_base::clock;
 use hyperverge_control_core::client_address::Network;
 use hyperverge_control_core::ids::OrganisationId;
-use hyperverge_control_core::rate_limit::{Buckets, Budget, Rate};
+use hyperverge_control_core::rate_limit::{TokenBuckets, MemoryBudget, Rate};
 use hyperverge_control_services::metrics::Metrics;
 use hyperverge_control_services::metrics::labels::RequestLimit;
 use std::sync::{Mutex, MutexGuard, PoisonError};
@@ -34,10 +34,10 @@ use uuid::Uuid;
 pub(super) struct Admission {
     began: Instant,
     known: KnownTokens,
-    tokens: Mutex<Buckets<Uuid>>,
-    addresses: Mutex<Buckets<Network>>,
+    tokens: Mutex<TokenBuckets<Uuid>>,
+    addresses: Mutex<TokenBuckets<Network>>,
     /// Reserved memory, keyed by organisation. Unauthenticated requests use the key `None`.
-    memory: Mutex<Budget<Option<OrganisationId>>>,
+    memory: Mutex<MemoryBudget<Option<OrganisationId>>>,
 }
 
 impl Default for Admission {
@@ -45,9 +45,9 @@ impl Default for Admission {
         Self {
             began: clock::monotonic(),
             known: KnownTokens::default(),
-            tokens: Mutex::new(Buckets::new(RATE_CLIENTS)),
-            addresses: Mutex::new(Buckets::new(RATE_CLIENTS)),
-            memory: Mutex::new(Budget::new(REQUESTS_MEMORY)),
+            tokens: Mutex::new(TokenBuckets::new(RATE_CLIENTS)),
+            addresses: Mutex::new(TokenBuckets::new(RATE_CLIENTS)),
+            memory: Mutex::new(MemoryBudget::new(REQUESTS_MEMORY)),
         }
     }
 }
@@ -109,14 +109,14 @@ pub(super) async fn admit(
 fn count_token(api: &Api, token: Uuid) -> Result<(), Problem> {
     let per_second = api.shared.settings().limits.token_requests_per_second;
     let (rate, now) = (Rate::per_second(per_second, RATE_BURST), api.admission.began.elapsed());
-    let taken = lock(&api.admission.tokens).take(token, rate, now);
+    let taken = lock(&api.admission.tokens).try_acquire(token, rate, now);
     taken.map_err(|wait| refusal(&api.shared.metrics, RequestLimit::Token, wait))
 }
 
 fn count_address(api: &Api, network: Network) -> Result<(), Problem> {
     let per_second = api.shared.settings().limits.address_requests_per_second;
     let (rate, now) = (Rate::per_second(per_second, RATE_BURST), api.admission.began.elapsed());
-    let taken = lock(&api.admission.addresses).take(network, rate, now);
+    let taken = lock(&api.admission.addresses).try_acquire(network, rate, now);
     taken.map_err(|wait| refusal(&api.shared.metrics, RequestLimit::Address, wait))
 }
 

@@ -48,7 +48,7 @@ impl KnownTokens {
             Ok(caller) => caller,
             Err(problem) => return problem.into_errors().map(|_| None),
         };
-        let id = caller.family.map_or(caller.user.as_uuid(), SessionId::as_uuid);
+        let id = caller.token_family.map_or(caller.user.as_uuid(), SessionId::as_uuid);
         let holder = Holder { id, organisation: caller.organisation };
 
         let mut all = lock(&self.0);

@@ -6,7 +6,7 @@ pub const OBJECTIVES: i64 = 2_000;
 pub const CORRECTIONS: i64 = 10_000;
 /// Maximum length of a correction's reason.
 pub const CORRECTION_REASON_CHARS: usize =
-    hyperverge_control_core::notification::limits::SUPPRESSION_TEXT_CHARS;
+    hyperverge_control_core::notification::limits::MAX_SUPPRESSION_TEXT_CHARS;
 /// Maximum number of monitors for which an on-demand report reads uncompacted checks, which is the
 /// slowest part of building it.
 pub const REPORT_RECENT_MONITORS: usize = 2_000;

@@ -180,7 +180,7 @@ async fn find(
         organisation,
         user: UserId::from_uuid(ticket.channel.as_uuid()),
         role,
-        family: None,
+        token_family: None,
         network,
     };
     Ok(incident.zip(channel).map(|(incident, channel)| Linked { caller, channel, named, incident }))

@@ -10,7 +10,7 @@ use axum::extract::State;
 use axum::response::{IntoResponse, Response};
 use futures_util::{StreamExt, stream};
 use http::header::{CONTENT_DISPOSITION, CONTENT_TYPE, ETAG};
-use hyperverge_control_core::audit::cell;
+use hyperverge_control_core::audit::escape_csv_cell;
 use hyperverge_control_core::ids::AuditEntryId;
 use hyperverge_control_core::time::Timestamp;
 use hyperverge_control_store::StoreError;
@@ -169,7 +169,7 @@ fn row(entry: &EntryView) -> String {
         &entry.subject,
         &changes,
     ];
-    cells.map(cell).join(",") + "\r\n"
+    cells.map(escape_csv_cell).join(",") + "\r\n"
 }
 
 fn filter(

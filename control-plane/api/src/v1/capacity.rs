@@ -80,7 +80,7 @@ async fn capacity(
     let Size { database_bytes, measured } =
         size::size(&mut tx, settings.sqlite_file().as_deref()).await?;
     let view = |results_days: u32, uptime_days: u32| {
-        let Forecast { bytes, days_until_full } =
+        let Forecast { total_bytes: bytes, days_until_full } =
             measured.forecast(i64::from(results_days), i64::from(uptime_days));
         RetentionView { results_days, uptime_days, bytes, days_until_full }
     };
@@ -88,7 +88,7 @@ async fn capacity(
     Ok(Json(CapacityView {
         database_bytes,
         free_bytes: measured.free_bytes,
-        bytes_a_day: measured.bytes_a_day(),
+        bytes_a_day: measured.bytes_per_day(),
         retention: view(set.results_days, set.uptime_days),
         asked: view(
             query.results_days.unwrap_or(set.results_days),

@@ -10,9 +10,9 @@ use crate::{Api, Problem};
 use axum::response::Response;
 use http::{HeaderValue, StatusCode};
 use hyperverge_control_core::ids::OrganisationId;
-use hyperverge_control_core::notification::name_changes::rename_in;
+use hyperverge_control_core::notification::name_changes::replace_name;
 use hyperverge_control_core::people::Caller;
-use hyperverge_control_core::selection::NAMES;
+use hyperverge_control_core::selection::MAX_MONITOR_NAMES;
 use hyperverge_control_core::time::Timestamp;
 use hyperverge_control_store::definitions::{self, Definition, Spec};
 use hyperverge_control_store::{StoreError, Tx, monitors, references};
@@ -74,7 +74,7 @@ pub(super) async fn unknown_monitors(
     organisation: OrganisationId,
     names: &[String],
 ) -> Result<Vec<FieldProblem>, StoreError> {
-    let mut unknown = Vec::from_iter(names.iter().take(NAMES).filter(|it| is_slug(it)).cloned());
+    let mut unknown = Vec::from_iter(names.iter().take(MAX_MONITOR_NAMES).filter(|it| is_slug(it)).cloned());
     let present = monitors::ids_of(tx, organisation, unknown.clone()).await?;
     unknown.retain(|name| !present.contains_key(name));
     let deleted =
@@ -100,7 +100,7 @@ pub(super) async fn check_monitors<S: Spec>(
     let added =
         |name: &String| Some(name).filter(|it| is_slug(it) && !stored.contains(it)).cloned();
     let added =
-        Vec::from_iter(names.iter().take(NAMES).map(|name| added(name).unwrap_or_default()));
+        Vec::from_iter(names.iter().take(MAX_MONITOR_NAMES).map(|name| added(name).unwrap_or_default()));
     references::hold(at.tx, at.caller.organisation, added.clone()).await?;
     unknown_monitors(at.tx, at.caller.organisation, &added).await
 }
@@ -166,7 +166,7 @@ pub(super) async fn follow_rename<S: Spec, V: Defined<S>>(
     for found in definitions::find::<S>(at.tx, organisation, Some(from)).await? {
         let Some(before) = S::TABLE.lock(at.tx, organisation, found.id).await? else { continue };
         let mut row = before.clone();
-        rename_in(row.spec.monitors_mut(), from, to);
+        replace_name(row.spec.monitors_mut(), from, to);
         if row != before {
             // If a deleted monitor also had the old name, keep that name so that its history is
             // still included.

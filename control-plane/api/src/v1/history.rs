@@ -8,7 +8,7 @@ use axum::Json;
 use axum::extract::State;
 use hyperverge_api_types::CorrectedSpan;
 use hyperverge_control_core::ids::MonitorId;
-use hyperverge_control_core::series::greatest_change;
+use hyperverge_control_core::series::max_slowdown_ratios;
 use hyperverge_control_core::time::{TimeDelta, Timestamp};
 use hyperverge_control_core::uptime::{TimeSpent, Timeline};
 use hyperverge_control_services::reports::{CheckCounts, TimeByVerdict};
@@ -126,16 +126,16 @@ async fn history(
     let since = uptime::watched_since(&mut tx, organisation, ids.clone()).await?;
     let figures = |timeline: &Timeline| UptimeFigures {
         uptime: LAST_DAYS
-            .map(|days| (days, timeline.spent(now - days * DAY_MS..now).uptime()))
+            .map(|days| (days, timeline.time_spent(now - days * DAY_MS..now).uptime()))
             .into(),
-        time: timeline.spent(asked.time.clone()).into(),
+        time: timeline.time_spent(asked.time.clone()).into(),
     };
 
     let specs = monitors::newest_specs(&mut tx, organisation, ids.clone()).await?;
     let (mut items, has_checks) = (Vec::new(), query.checks.unwrap_or(ids.len() == 1));
     for id in ids.into_iter().filter(|id| specs.contains_key(id)) {
         let past = pasts.remove(&id).unwrap_or_default();
-        let corrected = past.corrected();
+        let corrected = past.corrected_timeline();
         let UptimeFigures { uptime, time } = figures(&corrected);
         let last_day = match query.latency {
             Some(true) => charts::last_day(&mut tx, organisation, id, now).await?,
@@ -151,7 +151,7 @@ async fn history(
             watched_since: since.get(&id).copied().map(ApiTimestamp::from),
             uptime,
             time,
-            measured: (!past.corrections.is_empty()).then(|| figures(&past.measured())),
+            measured: (!past.corrections.is_empty()).then(|| figures(&past.measured_timeline())),
             corrections: past.corrections.iter().map(CorrectedSpan::from).collect(),
             checks: checks.map(CheckCounts::new),
             days: days(&corrected, asked.first_day, now),
@@ -160,7 +160,7 @@ async fn history(
                 .iter()
                 .map(|us| us.map(|us| us.as_micros() as f64 / 1e3))
                 .collect(),
-            latency_change: greatest_change(&last_day.each_region),
+            latency_change: max_slowdown_ratios(&last_day.each_region),
         });
     }
     Ok(Json(HistoryView { items }))
@@ -193,7 +193,7 @@ fn days(timeline: &Timeline, first: Timestamp, now: Timestamp) -> Vec<DayView> {
         .step_by(DAY_MS.as_millis() as usize)
         .map(Timestamp::from_millis);
     days.filter_map(|begin| {
-        let time = timeline.spent(begin..(begin + DAY_MS).min(now));
+        let time = timeline.time_spent(begin..(begin + DAY_MS).min(now));
         let is_well = TimeSpent { up: TimeDelta::ZERO, ..time } == TimeSpent::default();
         let date = hyperverge_protocol::date::utc(begin.as_millis()).date();
         (!is_well).then(|| DayView { day: date.to_string(), time: time.into() })

@@ -69,7 +69,7 @@ impl View for Objective {
                 "names a channel that does not exist",
             ));
         }
-        Ok(merge_problems(row.spec.check(), unknown))
+        Ok(merge_problems(row.spec.validate(), unknown))
     }
 
     async fn follow(

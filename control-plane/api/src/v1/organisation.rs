@@ -7,7 +7,7 @@ use axum::Json;
 use axum::extract::State;
 use hyperverge_api_types::{Organisation, OrganisationChange};
 use hyperverge_control_core::audit::Diff;
-use hyperverge_control_core::people::organisation_name;
+use hyperverge_control_core::people::validate_organisation_name;
 use hyperverge_control_services::auth::oidc;
 use hyperverge_control_store::organisations;
 use utoipa_axum::router::OpenApiRouter;
@@ -26,7 +26,7 @@ async fn change(
     body: JsonBody,
 ) -> Result<Json<Organisation>, Problem> {
     let OrganisationChange { name } = body.read()?;
-    let name = organisation_name(&name).map_err(|problem| Problem::invalid(vec![problem]))?;
+    let name = validate_organisation_name(&name).map_err(|problem| Problem::invalid(vec![problem]))?;
     let (id, settings) = (caller.organisation, api.shared.settings());
     let mut tx = api.shared.store.begin().await?;
     organisations::lock(&mut tx, id).await?;

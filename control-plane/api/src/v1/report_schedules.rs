@@ -53,7 +53,7 @@ async fn send(
     let schedule = ScheduleSpec::TABLE.lock(&mut tx, caller.organisation, id).await?;
     let schedule = schedule.ok_or_else(|| Problem::not_found(ReportSchedule::NAME))?;
     let now = tx.now().await?;
-    let period = schedule.spec.calendar().previous(schedule.spec.every, now);
+    let period = schedule.spec.calendar().previous_period(schedule.spec.every, now);
     report_mails::queue(&mut tx, caller.organisation, &schedule, &period, now).await?;
     audit::note(&mut tx, &caller, "sent", ("report-schedule", id, &schedule.spec.name)).await?;
     tx.commit().await?;
@@ -85,7 +85,7 @@ impl View for ReportSchedule {
     async fn check(at: &mut Context<'_>, row: &Self::Row) -> Result<Vec<FieldProblem>, StoreError> {
         let unknown =
             definitions::check_monitors::<ScheduleSpec>(at, row.id, &row.spec.monitors).await?;
-        Ok(merge_problems(row.spec.check(), unknown))
+        Ok(merge_problems(row.spec.validate(), unknown))
     }
 
     /// Reschedules the next report, but only if its period has changed, so that unrelated edits
@@ -95,7 +95,7 @@ impl View for ReportSchedule {
         before: Option<&Self::Row>,
         row: &Self::Row,
     ) -> Result<(), StoreError> {
-        if before.is_some_and(|before| before.spec.next(at.now) == row.spec.next(at.now)) {
+        if before.is_some_and(|before| before.spec.next_report(at.now) == row.spec.next_report(at.now)) {
             return Ok(());
         }
         report_mails::plan_next(at.tx, at.caller.organisation, row, at.now).await
@@ -112,7 +112,7 @@ impl View for ReportSchedule {
             shown.push(Self {
                 id: row.id.as_uuid(),
                 state: ReportScheduleState {
-                    next_at: ApiTimestamp::from(row.spec.next(at.now).1),
+                    next_at: ApiTimestamp::from(row.spec.next_report(at.now).1),
                     mails,
                 },
                 name: row.spec.name,

@@ -76,10 +76,10 @@ async fn defaults(
     };
 
     let mut named =
-        monitors::ids_of(at.tx, at.caller.organisation, Vec::from_iter(page.monitors())).await?;
+        monitors::ids_of(at.tx, at.caller.organisation, Vec::from_iter(page.monitor_names())).await?;
     named.retain(|_, id| id.to_string() == incident.subject_id);
     let parts =
-        page.parts().filter(|part| part.monitors.iter().any(|name| named.contains_key(name)));
+        page.components().filter(|part| part.monitors.iter().any(|name| named.contains_key(name)));
     let start = incident.started_at.clamp(at.now - limits::POST_BACKDATED_MS, at.now);
     Ok((start, parts.map(|part| part.name.clone()).collect()))
 }
@@ -137,7 +137,7 @@ impl View for types::StatusPost {
             id: hyperverge_control_base::clock::new_id(),
             kind: new.kind,
             title: new.title,
-            parts: new.parts.unwrap_or(parts),
+            components: new.parts.unwrap_or(parts),
             starts_at: new.starts_at.map_or(starts_at, Timestamp::from),
             ends_at: new.ends_at.map(Timestamp::from),
             updates: updates(new.updates, now),
@@ -145,7 +145,7 @@ impl View for types::StatusPost {
         }
         .normalised();
 
-        let said_at = post.changed_at();
+        let said_at = post.updated_at();
         let row = StoredPost {
             page_id: page.id,
             incident_id: new.incident_id.map(IncidentId::from_uuid),
@@ -166,7 +166,7 @@ impl View for types::StatusPost {
         let post = row.post.clone();
         row.post = Post {
             title: change.title.unwrap_or(post.title),
-            parts: change.parts.unwrap_or(post.parts),
+            components: change.parts.unwrap_or(post.components),
             starts_at: change.starts_at.map_or(post.starts_at, Timestamp::from),
             ends_at: change.ends_at.map(Timestamp::from).or(post.ends_at),
             updates: change.updates.map_or(post.updates, |sent| updates(sent, now)),
@@ -180,17 +180,17 @@ impl View for types::StatusPost {
         at: &mut Context<'_>,
         row: &StoredPost,
     ) -> Result<Vec<FieldProblem>, StoreError> {
-        let mut problems = row.post.check();
+        let mut problems = row.post.validate();
         let page = STATUS_PAGES.get(at.tx, at.caller.organisation, row.page_id).await?;
         let is_there = |name: &String| {
-            page.as_ref().is_some_and(|page| page.page.parts().any(|part| part.name == *name))
+            page.as_ref().is_some_and(|page| page.page.components().any(|part| part.name == *name))
         };
 
         // Allow components that the post already lists, so that it can still be resolved after a
         // component is renamed or removed.
         let stored = STATUS_POSTS.get(at.tx, at.caller.organisation, row.post.id).await?;
-        let kept = stored.map(|stored| stored.post.parts).unwrap_or_default();
-        for (place, name) in row.post.parts.iter().enumerate() {
+        let kept = stored.map(|stored| stored.post.components).unwrap_or_default();
+        for (place, name) in row.post.components.iter().enumerate() {
             if !is_there(name) && !kept.contains(name) {
                 let rule = "names a component that the page does not have";
                 problems.push(FieldProblem::new(format!("parts[{place}]"), rule));
@@ -218,7 +218,7 @@ impl View for types::StatusPost {
             page: names.get(&stored.page_id).cloned().unwrap_or_default(),
             kind: stored.post.kind.into(),
             title: stored.post.title,
-            parts: stored.post.parts,
+            parts: stored.post.components,
             starts_at: ApiTimestamp::from(stored.post.starts_at),
             ends_at: stored.post.ends_at.map(ApiTimestamp::from),
             updates: stored.post.updates.into_iter().map(update).collect(),
@@ -314,7 +314,7 @@ async fn update(
     let now = tx.now().await?;
     let update =
         Update { at: now, state: new.state, text: new.text.clone(), cancelled: new.cancelled };
-    let problems = update.check("", row.post.kind);
+    let problems = update.validate("", row.post.kind);
     if !problems.is_empty() {
         return Err(Problem::invalid(problems));
     }

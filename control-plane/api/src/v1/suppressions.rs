@@ -11,9 +11,9 @@ use hyperverge_api_types::SuppressionState;
 use hyperverge_control_core::audit::Auditable;
 use hyperverge_control_core::ids::{IncidentId, SuppressionId};
 use hyperverge_control_core::notification::ANY;
-use hyperverge_control_core::notification::limits::SUPPRESSION_MONITORS;
+use hyperverge_control_core::notification::limits::MAX_SUPPRESSION_MONITORS;
 use hyperverge_control_core::notification::name_changes::NameChanges;
-use hyperverge_control_core::notification::repeat::{NEVER, NEXT_WITHIN_MS, Repeats};
+use hyperverge_control_core::notification::repeat::{NEVER, MAX_RECURRENCE_GAP, Recurrence};
 use hyperverge_control_core::notification::suppression::{Matchers, Suppression, SuppressionKind};
 use hyperverge_control_core::people::Caller;
 use hyperverge_control_core::time::Timestamp;
@@ -28,8 +28,8 @@ fn read_matchers(body: types::Matchers) -> Matchers {
     Matchers { labels: body.labels, monitors: body.monitors }
 }
 
-fn show_repeats(repeats: Repeats) -> types::Repeats {
-    let Repeats { on, monthly, time_zone, until } = repeats;
+fn show_repeats(repeats: Recurrence) -> types::Repeats {
+    let Recurrence { weekdays: on, monthly, time_zone, until } = repeats;
     types::Repeats {
         on,
         monthly,
@@ -39,9 +39,9 @@ fn show_repeats(repeats: Repeats) -> types::Repeats {
 }
 
 /// Returns the first active period of a suppression created at `now`.
-pub(super) fn first_time(new: &New, repeats: Option<&Repeats>, now: Timestamp) -> Range<Timestamp> {
+pub(super) fn first_time(new: &New, repeats: Option<&Recurrence>, now: Timestamp) -> Range<Timestamp> {
     let asked = new.starts_at.map_or(now, Timestamp::from)..Timestamp::from(new.ends_at);
-    let first = repeats.filter(|_| !asked.is_empty()).and_then(|it| it.first(&asked, now));
+    let first = repeats.filter(|_| !asked.is_empty()).and_then(|it| it.first_occurrence(&asked, now));
     // Clamp the start to `now`, so that the suppression doesn't cover notifications that were
     // already sent.
     first.unwrap_or(asked.start.max(now)..asked.end)
@@ -123,7 +123,7 @@ impl<V: SuppressionView> View for V {
 
     async fn create(at: &mut Context<'_>, new: New) -> Result<StoredSuppression, Problem> {
         let (caller, now) = (at.caller, at.now);
-        let repeats = new.repeats.clone().map(Repeats::from);
+        let repeats = new.repeats.clone().map(Recurrence::from);
         let first = first_time(&new, repeats.as_ref(), now);
 
         let mut matchers = read_matchers(new.matchers);
@@ -141,7 +141,7 @@ impl<V: SuppressionView> View for V {
             }
         }
 
-        for monitor in matchers.monitors.iter_mut().take(SUPPRESSION_MONITORS) {
+        for monitor in matchers.monitors.iter_mut().take(MAX_SUPPRESSION_MONITORS) {
             if let Ok(id) = monitor.parse()
                 && let Some(known) = monitors::get(at.tx, caller.organisation, id).await?
             {
@@ -194,7 +194,7 @@ impl<V: SuppressionView> View for V {
         }
 
         let (mut ends_at, mut repeats) = (false, false);
-        match (&mut row.repeats, change.repeats.map(Repeats::from)) {
+        match (&mut row.repeats, change.repeats.map(Recurrence::from)) {
             (Some(present), Some(sent)) => {
                 present.until = sent.until;
                 repeats = sent != *present;
@@ -227,10 +227,10 @@ impl<V: SuppressionView> View for V {
         row: &StoredSuppression,
     ) -> Result<Vec<FieldProblem>, StoreError> {
         let one = &row.suppression;
-        let Some(repeats) = &row.repeats else { return Ok(one.check(at.now)) };
+        let Some(repeats) = &row.repeats else { return Ok(one.validate(at.now)) };
         // A recurring window's first occurrence is allowed to be in the past.
-        let mut problems = one.check(at.now.min(one.starts_at));
-        problems.extend(repeats.check(&(one.starts_at..one.ends_at)));
+        let mut problems = one.validate(at.now.min(one.starts_at));
+        problems.extend(repeats.validate(&(one.starts_at..one.ends_at)));
         if row.over_at() <= at.now {
             problems.push(FieldProblem::new("repeats.until", "must be in the future"));
         }
@@ -252,7 +252,7 @@ impl<V: SuppressionView> View for V {
         let is_unknown = |name: &&String| *name != ANY && !known.contains_key(*name);
 
         let show = |row: StoredSuppression| {
-            let soon = at.now..at.now + NEXT_WITHIN_MS;
+            let soon = at.now..at.now + MAX_RECURRENCE_GAP;
             let next = row.times(&soon).into_iter().find(|time| time.end > at.now);
             let next_starts_at = next.as_ref().map(|time| ApiTimestamp::from(time.start));
             let Suppression { id, text, matchers, incident_id, starts_at, ends_at, .. } =

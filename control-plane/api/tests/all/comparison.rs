@@ -1,7 +1,7 @@
 //! Tests for the region comparison and region differences endpoints.
 
 use hyperverge_control_core::time::Micros;
-use hyperverge_control_core::time_text::utc;
+use hyperverge_control_core::time_text::format_utc;
 use hyperverge_test_fixtures::checked::{Checked, STEP_MS};
 use hyperverge_test_fixtures::editor::time;
 use hyperverge_test_servers::back_ends::on_both;
@@ -16,7 +16,7 @@ async fn slow_region_has_phase_start_and_end() {
         checked.slow(5, &[0, 1], &[0]).await;
         let expected = format!(
             "eu-west: TLS takes 2.6 s instead of 80 ms since {}, for 2 monitors. Other regions are as usual.",
-            utc(start)
+            format_utc(start)
         );
         assert_eq!(checked.get("region-differences").await["items"][0]["summary"], expected);
         for filter in ["region=region-1", "label=team:docs", "monitor=wiki"] {
@@ -87,7 +87,7 @@ async fn failure_differs_until_all_regions_have_it() {
 async fn time_outside_the_phases_is_no_latency() {
     on_both(async |store| {
         let mut checked = Checked::new(store).await;
-        checked.check(30, |_, _, row| row.ended_us += Micros::from_micros(2_000_000)).await;
+        checked.check(30, |_, _, row| row.ended += Micros::from_micros(2_000_000)).await;
         let cell = &checked.get("region-comparison").await["items"][0]["regions"][0];
         assert!((98.0..102.0).contains(&cell["p99"].as_f64().unwrap()), "{cell}");
         assert_eq!(cell["slowdowns"], json!([]));

@@ -31,13 +31,13 @@ fn result(monitor_id: MonitorId, slot: i64, letter: char) -> NewResult {
         monitor_id,
         revision: 1,
         slot,
-        due_us,
-        started_us: due_us,
-        ended_us: due_us + Micros::from_micros(50_000),
+        due: due_us,
+        started: due_us,
+        ended: due_us + Micros::from_micros(50_000),
         outcome,
         reason: reason.map(str::to_owned),
         status: Some(status),
-        tls_us: Some(Micros::from_micros(40_000)),
+        tls: Some(Micros::from_micros(40_000)),
         details: Some(details.encode_to_vec()),
         ..NewResult::default()
     }

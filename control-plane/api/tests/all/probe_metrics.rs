@@ -60,9 +60,9 @@ async fn seen(
         monitor_id,
         revision: 1,
         slot: 1,
-        due_us: started_us,
-        started_us,
-        ended_us: started_us + Micros::from_millis(250),
+        due: started_us,
+        started: started_us,
+        ended: started_us + Micros::from_millis(250),
         outcome: 3,
         status: Some(503),
         ..NewResult::default()

@@ -7,7 +7,7 @@ use http::Method;
 use hyperverge_control_base::clock;
 use hyperverge_control_base::settings::{Secret, Settings};
 use hyperverge_control_core::people::Role;
-use hyperverge_control_core::people::second_factor::SecondFactor;
+use hyperverge_control_core::people::second_factor::TotpSecret;
 use hyperverge_control_store::{params, second_factors};
 use hyperverge_test_fixtures::app::{App, PASSWORD};
 use hyperverge_test_servers::python::SmtpServer;
@@ -96,11 +96,11 @@ async fn a_code_is_good_once_and_a_recovery_code_too() {
 
     let mut tx = app.shared.store.begin().await.unwrap();
     let stored = second_factors::get(&mut tx, &app.shared.keys, (organisation, id)).await.unwrap();
-    let (factor, used): (SecondFactor, Option<i64>) = stored.unwrap();
-    assert_eq!(used, factor.step(&code, clock::wall_ms()).or(used));
+    let (factor, used): (TotpSecret, Option<i64>) = stored.unwrap();
+    assert_eq!(used, factor.verify(&code, clock::wall_ms()).or(used));
     let row = tx.fetch_optional("SELECT sealed_factor FROM users WHERE id = $1", params![id]).await;
     let sealed: Vec<u8> = row.unwrap().unwrap().get("sealed_factor").unwrap();
-    assert_ne!(sealed, factor.bytes());
+    assert_ne!(sealed, factor.as_bytes());
 }
 
 const REMOVE: &str = "/api/v1/me/second-factor/remove";

@@ -37,7 +37,7 @@ async fn make_page(app: &App, owner: &str, name: &str, addresses: &[String]) {
     let mut tx = app.shared.store.begin().await.unwrap();
     let (organisation_id, page) = status_pages::by_name(&mut tx, name).await.unwrap().unwrap();
     for address in addresses {
-        let (kind, address) = SubscriberKind::read(address).unwrap();
+        let (kind, address) = SubscriberKind::parse_address(address).unwrap();
         let (id, page_id) = (clock::new_id(), page.id);
         let new = Subscriber {
             organisation_id,

@@ -3,7 +3,7 @@
 
 use super::Settings;
 use super::error::SECRET_KEYS;
-use hyperverge_control_core::secrets::source::{Manager, ParseSourceError, SecretSource};
+use hyperverge_control_core::secrets::source::{SecretManagerKind, ParseSourceError, SecretSource};
 use serde_json::json;
 
 /// A callback that fetches a secret using the secret managers in the given settings, or returns an
@@ -22,7 +22,7 @@ pub(super) fn sources(
     let source = |key: &'static str| {
         let text = values.pointer(&format!("/{}", key.replace('.', "/")))?.as_str()?;
         let text = text.trim().strip_prefix("{{")?.strip_suffix("}}")?.trim();
-        text.split_once(':')?.0.parse::<Manager>().ok()?;
+        text.split_once(':')?.0.parse::<SecretManagerKind>().ok()?;
         Some((key, text.parse::<SecretSource>()))
     };
 

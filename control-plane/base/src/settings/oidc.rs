@@ -2,8 +2,8 @@
 
 use super::Secret;
 use super::check::Checker;
-use hyperverge_control_core::people::email::is_domain;
-use hyperverge_control_core::people::{Policy, Role};
+use hyperverge_control_core::people::email::is_valid_domain;
+use hyperverge_control_core::people::{AccessPolicy, Role};
 use hyperverge_protocol::egress::parse_url;
 use serde::{Deserialize, Serialize};
 
@@ -70,11 +70,11 @@ impl Default for OidcSettings {
 
 impl OidcSettings {
     /// Returns the access policy defined by these settings.
-    pub fn policy(&self) -> Policy {
-        Policy {
-            groups: self.groups.iter().filter_map(|entry| group(entry)).collect(),
+    pub fn policy(&self) -> AccessPolicy {
+        AccessPolicy {
+            group_roles: self.groups.iter().filter_map(|entry| group(entry)).collect(),
             default_role: role(&self.default_role),
-            domains: self.allowed_domains.iter().map(|entry| domain(entry)).collect(),
+            allowed_domains: self.allowed_domains.iter().map(|entry| domain(entry)).collect(),
             needs_hosted_domain: self.issuer == GOOGLE,
         }
     }
@@ -91,7 +91,7 @@ impl OidcSettings {
 
         for entry in &self.allowed_domains {
             let rule = format!("must be domains such as \"example.com\", not {entry:?}");
-            checker.require(is_domain(&domain(entry)), "oidc.allowed_domains", rule);
+            checker.require(is_valid_domain(&domain(entry)), "oidc.allowed_domains", rule);
         }
 
         let has_sign_in = self.passwords || !self.issuer.is_empty();

@@ -5,7 +5,7 @@ use super::Secret;
 use super::check::Checker;
 use crate::limits::SECRET_GRANTS;
 use hyperverge_control_core::ids::OrganisationId;
-use hyperverge_control_core::secrets::source::{Grant, Manager, SecretSource};
+use hyperverge_control_core::secrets::source::{Grant, SecretManagerKind, SecretSource};
 use hyperverge_control_core::time::TimeDelta;
 use hyperverge_protocol::duration::Span;
 use hyperverge_protocol::egress::parse_url;
@@ -64,7 +64,7 @@ impl SecretsSettings {
     /// Returns the allowed paths that grant the organisation access to `source`.
     pub fn granted(&self, organisation: OrganisationId, source: &SecretSource) -> Vec<String> {
         let grants = self.allow.iter().filter_map(|entry| entry.parse::<Grant>().ok());
-        grants.filter_map(|grant| grant.covers(organisation, source)).collect()
+        grants.filter_map(|grant| grant.matching_prefix(organisation, source)).collect()
     }
 
     /// Returns the refresh interval.
@@ -73,19 +73,19 @@ impl SecretsSettings {
     }
 
     /// Describes the settings that `manager` requires, or returns `None` if it is fully configured.
-    pub fn missing(&self, manager: Manager) -> Option<&'static str> {
+    pub fn missing(&self, manager: SecretManagerKind) -> Option<&'static str> {
         let has_token = !self.vault_token.is_empty() || !self.vault_token_path.is_empty();
         let has_keys = !self.aws_access_key_id.is_empty() && !self.aws_secret_access_key.is_empty();
         let has_role =
             !self.aws_role_arn.is_empty() && !self.aws_web_identity_token_path.is_empty();
         match manager {
-            Manager::Vault if self.vault_url.is_empty() || !has_token => {
+            SecretManagerKind::Vault if self.vault_url.is_empty() || !has_token => {
                 Some("vault_url, and vault_token or vault_token_path")
             }
-            Manager::Aws if self.aws_region.is_empty() || !(has_keys || has_role) => Some(
+            SecretManagerKind::Aws if self.aws_region.is_empty() || !(has_keys || has_role) => Some(
                 "aws_region, aws_access_key_id and aws_secret_access_key, or aws_region, aws_role_arn and aws_web_identity_token_path",
             ),
-            Manager::File | Manager::Vault | Manager::Aws => None,
+            SecretManagerKind::File | SecretManagerKind::Vault | SecretManagerKind::Aws => None,
         }
     }
 

@@ -14,11 +14,11 @@ use hyperverge_protocol::monitor::{Aspect, MonitorSpec};
 use serde::{Deserialize, Serialize};
 use std::collections::BTreeMap;
 
-pub use answers::step;
-pub use reading::{Reading, reading};
+pub use answers::sampling_step;
+pub use reading::{Reading, extract_reading};
 
 /// Number of recent checks to compare from each region.
-pub const CHECKS: usize = 20;
+pub const CHECKS_PER_REGION: usize = 20;
 
 /// The values that a region's successful checks observed for one aspect, oldest first.
 #[derive(Debug, Clone, Default, PartialEq, Eq)]
@@ -35,7 +35,8 @@ pub struct Difference {
     pub aspect: Aspect,
     pub since: Timestamp,
     /// Describes the observed values, keyed by region name.
-    pub seen: BTreeMap<String, String>,
+    #[serde(rename = "seen")]
+pub values_by_region: BTreeMap<String, String>,
 }
 
 /// Compares the regions' recent readings of `aspect`, and returns the difference, if any.
@@ -46,49 +47,49 @@ pub fn compare(
     revision: i64,
     aspect: Aspect,
     regions: &[RegionReadings],
-    before: Option<&Difference>,
+    previous: Option<&Difference>,
     now: Timestamp,
 ) -> Option<Difference> {
-    let before = before.filter(|it| (it.revision, it.aspect) == (revision, aspect));
-    let millis = |span: Span| TimeDelta::from_std(span.0);
-    let cached_ms =
-        regions.iter().flat_map(|region| &region.readings).map(|reading| reading.cached_ms);
+    let previous = previous.filter(|difference| (difference.revision, difference.aspect) == (revision, aspect));
+    let to_millis = |span: Span| TimeDelta::from_std(span.0);
+    let ttls_ms =
+        regions.iter().flat_map(|region| &region.readings).map(|reading| reading.ttl);
 
     // When checks are sampled, the latest reading may be several intervals old.
-    let apart = millis(spec.interval)
-        .saturating_mul(step(spec, cached_ms.max().unwrap_or(TimeDelta::ZERO)));
-    let fresh_for = millis(spec.stale_after()).saturating_add(apart);
+    let sample_interval = to_millis(spec.interval)
+        .saturating_mul(sampling_step(spec, ttls_ms.max().unwrap_or(TimeDelta::ZERO)));
+    let max_age = to_millis(spec.stale_after()).saturating_add(sample_interval);
     let is_fresh = |region: &&RegionReadings| {
-        region.readings.last().is_some_and(|newest| (now - newest.at).abs() <= fresh_for)
+        region.readings.last().is_some_and(|latest| (now - latest.at).abs() <= max_age)
     };
-    let seeing: Vec<&RegionReadings> = regions.iter().filter(is_fresh).collect();
+    let fresh_regions: Vec<&RegionReadings> = regions.iter().filter(is_fresh).collect();
 
     let since = match aspect {
-        Aspect::Answers => answers::differ(spec, &seeing),
-        _ => versions::differ(spec, &seeing, before.is_some()),
+        Aspect::Answers => answers::mismatch_since(spec, &fresh_regions),
+        _ => versions::mismatch_since(spec, &fresh_regions, previous.is_some()),
     }?;
-    let seen = seeing.iter().map(|region| (region.region.clone(), region.newest_shown()));
-    let since = before.map_or(since, |before| before.since);
-    Some(Difference { revision, aspect, since, seen: seen.collect() })
+    let values_by_region = fresh_regions.iter().map(|region| (region.region.clone(), region.describe_latest_values()));
+    let since = previous.map_or(since, |previous| previous.since);
+    Some(Difference { revision, aspect, since, values_by_region: values_by_region.collect() })
 }
 
 impl RegionReadings {
     /// Describes the most recent distinct values that the region observed.
-    fn newest_shown(&self) -> String {
-        const SHOWN: usize = 3;
-        let mut shown: Vec<&str> = Vec::new();
+    fn describe_latest_values(&self) -> String {
+        const MAX_VALUES: usize = 3;
+        let mut descriptions: Vec<&str> = Vec::new();
         for reading in self.readings.iter().rev() {
-            if shown.len() < SHOWN && !shown.contains(&reading.shown.as_str()) {
-                shown.push(&reading.shown);
+            if descriptions.len() < MAX_VALUES && !descriptions.contains(&reading.description.as_str()) {
+                descriptions.push(&reading.description);
             }
         }
-        shown.join(" and ")
+        descriptions.join(" and ")
     }
 }
 
 /// One region's observation in a disagreement between regions.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
-pub struct Differing {
+pub struct RegionMismatch {
     pub since: Timestamp,
     pub reason: String,
     pub message: String,
@@ -96,15 +97,15 @@ pub struct Differing {
 
 impl Difference {
     /// Returns the observation from `region`, or `None` if this difference is for another revision.
-    pub fn of(&self, revision: i64, region: &str) -> Option<Differing> {
-        let seen = self.seen.get(region).filter(|_| self.revision == revision)?;
-        let (reason, message) = (word(self.aspect).to_owned(), seen.clone());
-        Some(Differing { since: self.since, reason, message })
+    pub fn for_region(&self, revision: i64, region: &str) -> Option<RegionMismatch> {
+        let observed = self.values_by_region.get(region).filter(|_| self.revision == revision)?;
+        let (reason, message) = (reason_code(self.aspect).to_owned(), observed.clone());
+        Some(RegionMismatch { since: self.since, reason, message })
     }
 }
 
 /// Returns the machine-readable reason for a mismatch in `aspect`.
-pub fn word(aspect: Aspect) -> &'static str {
+pub fn reason_code(aspect: Aspect) -> &'static str {
     match aspect {
         Aspect::Answers => "answers_differ",
         Aspect::Certificate => "certificate_differs",
@@ -114,7 +115,7 @@ pub fn word(aspect: Aspect) -> &'static str {
 }
 
 /// Describes a mismatch reason code as a clause that can follow "because".
-pub fn meaning(reason: &str) -> Option<&'static str> {
+pub fn describe_reason(reason: &str) -> Option<&'static str> {
     Some(match reason {
         "answers_differ" => "its DNS answers differ from region to region",
         "certificate_differs" => "its certificate differs from region to region",

@@ -1,12 +1,12 @@
 //! Extracts the values to compare from a check result.
 
 use crate::time::{TimeDelta, Timestamp};
-use crate::time_text::utc;
+use crate::time_text::format_utc;
 use hyperverge_protocol::monitor::Aspect;
 use hyperverge_protocol::outcome::Details;
 
 /// Number of hex digits to display for a hash.
-const DIGITS: usize = 12;
+const SHORT_HASH_LEN: usize = 12;
 
 /// The value that a check observed for one aspect.
 #[derive(Debug, Clone, PartialEq, Eq)]
@@ -16,16 +16,16 @@ pub struct Reading {
     /// The values to compare. DNS readings have one value per answer.
     pub values: Vec<String>,
     /// Human-readable description of the values.
-    pub shown: String,
+    pub description: String,
     /// How long a resolver may cache the answer.
-    pub cached_ms: TimeDelta,
+    pub ttl: TimeDelta,
 }
 
 /// Extracts the value of `aspect`, if present, from a check that started at `at`.
-pub fn reading(aspect: Aspect, at: Timestamp, details: &Details) -> Option<Reading> {
-    let of = |value: &str, shown: String| {
+pub fn extract_reading(aspect: Aspect, at: Timestamp, details: &Details) -> Option<Reading> {
+    let single_value = |value: &str, description: String| {
         let values = vec![value.to_owned()];
-        (!value.is_empty()).then_some(Reading { at, values, shown, cached_ms: TimeDelta::ZERO })
+        (!value.is_empty()).then_some(Reading { at, values, description, ttl: TimeDelta::ZERO })
     };
     match aspect {
         Aspect::Answers => {
@@ -35,26 +35,26 @@ pub fn reading(aspect: Aspect, at: Timestamp, details: &Details) -> Option<Readi
                 false => dns.answers.clone(),
             };
             let ttl_s = dns.ttl_s.filter(|_| !dns.authoritative).unwrap_or(0);
-            let shown = format!("answers {}", values.join(", "));
-            Some(Reading { at, values, shown, cached_ms: TimeDelta::from_secs(ttl_s.into()) })
+            let description = format!("answers {}", values.join(", "));
+            Some(Reading { at, values, description, ttl: TimeDelta::from_secs(ttl_s.into()) })
         }
         Aspect::Certificate => {
             let tls = details.tls.as_ref()?;
-            let until = utc(Timestamp::from_millis(tls.leaf_expires_s.saturating_mul(1_000)));
-            let (digits, issuer) = (short(&tls.fingerprint), &tls.issuer);
-            of(&tls.fingerprint, format!("certificate {digits} by {issuer}, good until {until}"))
+            let expires_at = format_utc(Timestamp::from_millis(tls.leaf_expires_s.saturating_mul(1_000)));
+            let (fingerprint, issuer) = (short_hash(&tls.fingerprint), &tls.issuer);
+            single_value(&tls.fingerprint, format!("certificate {fingerprint} by {issuer}, good until {expires_at}"))
         }
         Aspect::Body => {
             let hash = &details.http.as_ref()?.body_sha256;
-            of(hash, format!("body with the SHA-256 {}", short(hash)))
+            single_value(hash, format!("body with the SHA-256 {}", short_hash(hash)))
         }
         Aspect::HttpVersion => {
             let version = &details.http.as_ref()?.version;
-            of(version, format!("HTTP/{version}"))
+            single_value(version, format!("HTTP/{version}"))
         }
     }
 }
 
-fn short(hash: &str) -> &str {
-    hash.get(..DIGITS).unwrap_or(hash)
+fn short_hash(hash: &str) -> &str {
+    hash.get(..SHORT_HASH_LEN).unwrap_or(hash)
 }

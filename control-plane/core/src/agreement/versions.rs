@@ -9,39 +9,39 @@ use hyperverge_protocol::monitor::MonitorSpec;
 use std::collections::BTreeSet;
 
 /// Returns the time since which two values have been in use simultaneously, if any.
-pub(super) fn differ(
+pub(super) fn mismatch_since(
     spec: &MonitorSpec,
     regions: &[&RegionReadings],
-    known: bool,
+    is_ongoing: bool,
 ) -> Option<Timestamp> {
     let (fail_after, recover_after) = (spec.policy.fail_after, spec.policy.recover_after);
-    let newest = timeline(regions, if known { recover_after as usize } else { 1 });
-    let is_one = newest.windows(2).all(|pair| pair[0].1 == pair[1].1);
-    if is_one {
+    let latest = timeline(regions, if is_ongoing { recover_after as usize } else { 1 });
+    let all_equal = latest.windows(2).all(|pair| pair[0].1 == pair[1].1);
+    if all_equal {
         return None;
     }
 
-    let checks = fail_after.max(if known { recover_after } else { 0 }) as usize;
-    let checks = timeline(regions, checks.saturating_add(1));
-    let (mut seen, mut returns, mut since) = (BTreeSet::new(), 0, None);
+    let check_count = fail_after.max(if is_ongoing { recover_after } else { 0 }) as usize;
+    let checks = timeline(regions, check_count.saturating_add(1));
+    let (mut seen, mut recurrences, mut since) = (BTreeSet::new(), 0, None);
     for (index, (at, value)) in checks.iter().enumerate() {
         let is_new = seen.insert(value);
-        let changes = index > 0 && checks[index - 1].1 != *value;
-        if changes {
+        let has_changed = index > 0 && checks[index - 1].1 != *value;
+        if has_changed {
             since.get_or_insert(*at);
-            returns += u32::from(!is_new);
+            recurrences += u32::from(!is_new);
         }
     }
 
     // A single recurring value is enough to sustain an ongoing difference.
-    let min_recurrences = if known { 1 } else { fail_after };
-    if returns >= min_recurrences { since } else { None }
+    let min_recurrences = if is_ongoing { 1 } else { fail_after };
+    if recurrences >= min_recurrences { since } else { None }
 }
 
 /// Returns the latest `limit` checks from each region, merged in time order.
-fn timeline<'a>(regions: &[&'a RegionReadings], most: usize) -> Vec<(Timestamp, &'a [String])> {
-    let newest = regions.iter().flat_map(|region| region.readings.iter().rev().take(most));
-    let mut checks: Vec<_> = newest.map(|reading| (reading.at, &reading.values[..])).collect();
+fn timeline<'a>(regions: &[&'a RegionReadings], limit: usize) -> Vec<(Timestamp, &'a [String])> {
+    let latest = regions.iter().flat_map(|region| region.readings.iter().rev().take(limit));
+    let mut checks: Vec<_> = latest.map(|reading| (reading.at, &reading.values[..])).collect();
     checks.sort_unstable();
     checks
 }

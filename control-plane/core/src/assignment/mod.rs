@@ -24,28 +24,30 @@ use serde::{Deserialize, Serialize};
 use std::collections::BTreeSet;
 
 pub use monitors_without_votes::monitors_without_votes;
-pub use placement::Refusal;
+pub use placement::AssignmentRejection;
 pub use plan::plan;
-pub use regions::seat_names;
+pub use regions::voting_region_names;
 pub use slots::Slots;
 pub use versions::{VersionGroup, VersionInput, compare_versions};
 
 /// The state needed to plan an organisation's assignments.
 #[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize)]
-pub struct Input {
+pub struct PlannerInput {
     pub monitors: Vec<Monitor>,
     /// Regions that have had an agent and were not retired.
     pub regions: Vec<Region>,
     pub agents: Vec<Agent>,
     /// Current assignments, at most one for each (monitor, region).
-    pub current: Vec<Current>,
+    pub current: Vec<CurrentAssignment>,
     /// The most recently ended assignment for each (monitor, region) that is currently unassigned.
-    pub ended: Vec<Ended>,
+    pub ended: Vec<EndedAssignment>,
     #[serde(default)]
-    pub refusals: Vec<Refusal>,
+    #[serde(rename = "refusals")]
+pub rejections: Vec<AssignmentRejection>,
     /// Total number of monitors being assigned at about this time, if `monitors` is only a subset.
     #[serde(default)]
-    pub together: usize,
+    #[serde(rename = "together")]
+pub batch_size: usize,
     /// Total number of monitors in the organisation, used by [`Slots::align_to_tick`].
     #[serde(default)]
     pub monitor_count: usize,
@@ -57,46 +59,49 @@ pub struct Monitor {
     pub id: MonitorId,
     pub revision: i64,
     pub enabled: bool,
-    pub interval_ms: TimeDelta,
+    #[serde(rename = "interval_ms")]
+pub interval: TimeDelta,
     /// Region names, or `*` for all public regions.
     pub regions: BTreeSet<String>,
     /// The capability that an agent needs for this kind of check.
     pub capability: String,
     /// Additional capabilities required by newer features in the spec (see `MonitorSpec::required_capabilities`).
     #[serde(default)]
-    pub needs: BTreeSet<String>,
+    #[serde(rename = "needs")]
+pub required_features: BTreeSet<String>,
     /// Whether the first check of a new revision runs immediately.
     #[serde(default)]
-    pub at_once: bool,
+    #[serde(rename = "at_once")]
+pub check_immediately: bool,
     #[serde(default)]
     pub quorum: Quorum,
 }
 
 impl Monitor {
     /// Extracts the properties that affect assignment from `spec`.
-    pub fn of(id: MonitorId, revision: i64, spec: &MonitorSpec) -> Self {
+    pub fn from_spec(id: MonitorId, revision: i64, spec: &MonitorSpec) -> Self {
         Self {
             id,
             revision,
             enabled: spec.enabled,
-            interval_ms: TimeDelta::from_std(spec.interval.0).max(TimeDelta::MILLISECOND),
+            interval: TimeDelta::from_std(spec.interval.0).max(TimeDelta::MILLISECOND),
             // Heartbeat monitors are pinged by their jobs, so they need no agent.
             regions: match spec.kind {
                 Kind::Heartbeat => BTreeSet::new(),
                 _ => spec.regions.iter().cloned().collect(),
             },
             capability: spec.kind.capability().to_owned(),
-            needs: spec.required_capabilities().into_iter().map(ToOwned::to_owned).collect(),
-            at_once: false,
+            required_features: spec.required_capabilities().into_iter().map(ToOwned::to_owned).collect(),
+            check_immediately: false,
             quorum: spec.policy.quorum,
         }
     }
 
     /// Returns the capabilities that this monitor requires but that are missing from
     /// `capabilities`.
-    pub fn lacking(&self, capabilities: &BTreeSet<String>) -> impl Iterator<Item = &str> {
-        let wanted = std::iter::once(&self.capability).chain(&self.needs);
-        wanted.filter(|word| !capabilities.contains(*word)).map(String::as_str)
+    pub fn missing_capabilities(&self, capabilities: &BTreeSet<String>) -> impl Iterator<Item = &str> {
+        let required = std::iter::once(&self.capability).chain(&self.required_features);
+        required.filter(|capability| !capabilities.contains(*capability)).map(String::as_str)
     }
 
     /// Returns `true` if the monitor is configured to run in `region`.
@@ -132,7 +137,8 @@ pub struct Agent {
     pub is_draining: bool,
     /// Whether the agent has been online long enough for monitors to be rebalanced onto it.
     #[serde(default)]
-    pub is_settled: bool,
+    #[serde(rename = "is_settled")]
+pub is_stable: bool,
 }
 
 /// An agent's availability for assignments.
@@ -142,26 +148,28 @@ pub enum Health {
     /// Enrolled and online.
     Healthy,
     /// Enrolled, but offline, stopping or never connected.
-    Silent,
+    #[serde(rename = "silent")]
+Offline,
     /// Revoked or quarantined, and must not be assigned any monitors.
     Barred,
 }
 
 /// An assignment that is currently in effect.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
-pub struct Current {
+pub struct CurrentAssignment {
     pub monitor_id: MonitorId,
     pub region_id: RegionId,
     pub agent_id: String,
     pub revision: i64,
     pub first_slot: i64,
     pub slots: Slots,
-    pub predecessor_through: Option<Timestamp>,
+    #[serde(rename = "predecessor_through")]
+pub predecessor_complete_through: Option<Timestamp>,
 }
 
 /// The last assignment of a (monitor, region) that is currently unassigned.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
-pub struct Ended {
+pub struct EndedAssignment {
     pub monitor_id: MonitorId,
     pub region_id: RegionId,
     pub revision: i64,
@@ -172,25 +180,27 @@ pub struct Ended {
 /// The assignment changes to store. Apply all of `to_end` before `to_start`.
 #[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize)]
 pub struct Plan {
-    pub ends: Vec<End>,
-    pub assigns: Vec<Assign>,
+    #[serde(rename = "ends")]
+pub to_end: Vec<AssignmentEnd>,
+    #[serde(rename = "assigns")]
+pub to_start: Vec<NewAssignment>,
 }
 
 impl Plan {
     pub fn is_empty(&self) -> bool {
-        self.ends.is_empty() && self.assigns.is_empty()
+        self.to_end.is_empty() && self.to_start.is_empty()
     }
 
     /// Returns the IDs of the agents whose assignment sets change.
-    pub fn agents(&self) -> BTreeSet<&str> {
-        let ended = self.ends.iter().map(|end| end.agent_id.as_str());
-        ended.chain(self.assigns.iter().map(|assign| assign.agent_id.as_str())).collect()
+    pub fn affected_agents(&self) -> BTreeSet<&str> {
+        let ended = self.to_end.iter().map(|end| end.agent_id.as_str());
+        ended.chain(self.to_start.iter().map(|assign| assign.agent_id.as_str())).collect()
     }
 }
 
 /// A planned change that ends a current assignment.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
-pub struct End {
+pub struct AssignmentEnd {
     pub monitor_id: MonitorId,
     pub region_id: RegionId,
     pub agent_id: String,
@@ -200,13 +210,14 @@ pub struct End {
     /// Whether the agent is distrusted, in which case the monitor is treated as never having been
     /// checked in this region.
     #[serde(default)]
-    pub doubted: bool,
+    #[serde(rename = "doubted")]
+pub agent_distrusted: bool,
     pub reason: Reason,
 }
 
 /// A planned change that starts an assignment.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
-pub struct Assign {
+pub struct NewAssignment {
     pub monitor_id: MonitorId,
     pub region_id: RegionId,
     pub agent_id: String,
@@ -214,7 +225,8 @@ pub struct Assign {
     pub first_slot: i64,
     pub slots: Slots,
     /// The time up to which the previous agent had reported results, if it ran the same revision.
-    pub predecessor_through: Option<Timestamp>,
+    #[serde(rename = "predecessor_through")]
+pub predecessor_complete_through: Option<Timestamp>,
     pub reason: Reason,
 }
 

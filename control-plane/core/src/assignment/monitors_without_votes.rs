@@ -5,11 +5,11 @@
 //! data in too many regions. A monitor whose other regions keep it up is listed only once, when a
 //! region loses its agent.
 
-use super::{Agent, Input, Monitor, Plan, Region, seat_names};
+use super::{Agent, PlannerInput, Monitor, Plan, Region, voting_region_names};
 use crate::ids::{MonitorId, RegionId};
 use std::collections::{BTreeMap, BTreeSet};
 
-type Place = (MonitorId, RegionId);
+type MonitorRegionKey = (MonitorId, RegionId);
 
 /// Returns the enabled monitors that cannot be up once `plan` is applied, because the regions
 /// without a trusted agent could form a quorum.
@@ -17,61 +17,61 @@ type Place = (MonitorId, RegionId);
 /// Also returns monitors that `plan` leaves unassigned in a region, since their other regions may
 /// have no data either. This includes monitors that are missing from `input` because they could not
 /// be read.
-pub fn monitors_without_votes(input: &Input, plan: &Plan) -> BTreeSet<MonitorId> {
-    let after = After::of(input, plan);
+pub fn monitors_without_votes(input: &PlannerInput, plan: &Plan) -> BTreeSet<MonitorId> {
+    let planned = PlannedAssignments::new(input, plan);
     let enabled = || input.monitors.iter().filter(|monitor| monitor.enabled);
-    let mut found: BTreeSet<MonitorId> =
-        enabled().filter(|monitor| after.has_no_vote(monitor)).map(|monitor| monitor.id).collect();
+    let mut monitor_ids: BTreeSet<MonitorId> =
+        enabled().filter(|monitor| planned.lacks_votes(monitor)).map(|monitor| monitor.id).collect();
 
-    let left = plan.ends.iter().map(|end| (end.monitor_id, end.region_id));
-    found.extend(left.filter(|place| !after.holders.contains_key(place)).map(|(id, _)| id));
+    let ended = plan.to_end.iter().map(|end| (end.monitor_id, end.region_id));
+    monitor_ids.extend(ended.filter(|key| !planned.assignees.contains_key(key)).map(|(id, _)| id));
     for paused in input.monitors.iter().filter(|monitor| !monitor.enabled) {
-        found.remove(&paused.id);
+        monitor_ids.remove(&paused.id);
     }
-    found
+    monitor_ids
 }
 
 /// The assignments once the plan is applied.
-struct After<'a> {
+struct PlannedAssignments<'a> {
     regions: BTreeMap<&'a str, &'a Region>,
     agents: BTreeMap<&'a str, &'a Agent>,
-    holders: BTreeMap<Place, &'a str>,
+    assignees: BTreeMap<MonitorRegionKey, &'a str>,
 }
 
-impl<'a> After<'a> {
-    fn of(input: &'a Input, plan: &'a Plan) -> Self {
+impl<'a> PlannedAssignments<'a> {
+    fn new(input: &'a PlannerInput, plan: &'a Plan) -> Self {
         let current = input.current.iter();
-        let mut holders: BTreeMap<Place, &str> = current
-            .map(|held| ((held.monitor_id, held.region_id), held.agent_id.as_str()))
+        let mut assignees: BTreeMap<MonitorRegionKey, &str> = current
+            .map(|assignment| ((assignment.monitor_id, assignment.region_id), assignment.agent_id.as_str()))
             .collect();
-        for end in &plan.ends {
-            holders.remove(&(end.monitor_id, end.region_id));
+        for end in &plan.to_end {
+            assignees.remove(&(end.monitor_id, end.region_id));
         }
-        let assigns = plan.assigns.iter();
-        holders.extend(assigns.map(|next| ((next.monitor_id, next.region_id), &*next.agent_id)));
+        let assigns = plan.to_start.iter();
+        assignees.extend(assigns.map(|next| ((next.monitor_id, next.region_id), &*next.agent_id)));
 
         Self {
-            regions: input.regions.iter().map(|r| (r.name.as_str(), r)).collect(),
-            agents: input.agents.iter().map(|a| (a.id.as_str(), a)).collect(),
-            holders,
+            regions: input.regions.iter().map(|region| (region.name.as_str(), region)).collect(),
+            agents: input.agents.iter().map(|agent| (agent.id.as_str(), agent)).collect(),
+            assignees,
         }
     }
 
-    fn has_no_vote(&self, monitor: &Monitor) -> bool {
-        let named = monitor.regions.iter().map(String::as_str);
+    fn lacks_votes(&self, monitor: &Monitor) -> bool {
+        let configured = monitor.regions.iter().map(String::as_str);
         let public = self.regions.values().filter(|region| !region.is_private);
-        let seats = seat_names(named, public.map(|region| region.name.as_str()));
-        let silent = seats.iter().filter(|region| !self.may_vote(monitor.id, region)).count();
-        let count = |number: usize| u32::try_from(number).unwrap_or(u32::MAX);
-        let needed = monitor.quorum.votes(count(seats.len()));
+        let voting_regions = voting_region_names(configured, public.map(|region| region.name.as_str()));
+        let missing_votes = voting_regions.iter().filter(|region| !self.has_trusted_agent(monitor.id, region)).count();
+        let to_u32 = |number: usize| u32::try_from(number).unwrap_or(u32::MAX);
+        let quorum = monitor.quorum.votes(to_u32(voting_regions.len()));
         // Heartbeat monitors have no regions, so they never lack votes.
-        !monitor.regions.is_empty() && (count(seats.len()) < needed || count(silent) >= needed)
+        !monitor.regions.is_empty() && (to_u32(voting_regions.len()) < quorum || to_u32(missing_votes) >= quorum)
     }
 
-    fn may_vote(&self, monitor_id: MonitorId, region: &str) -> bool {
+    fn has_trusted_agent(&self, monitor_id: MonitorId, region: &str) -> bool {
         let region = self.regions.get(region);
-        let holder = region.and_then(|region| self.holders.get(&(monitor_id, region.id)));
-        let agent = holder.and_then(|id| self.agents.get(id));
+        let assignee = region.and_then(|region| self.assignees.get(&(monitor_id, region.id)));
+        let agent = assignee.and_then(|id| self.agents.get(id));
         agent.is_some_and(|agent| !agent.distrusted)
     }
 }

@@ -12,71 +12,71 @@ use std::ops::Range;
 /// whole part.
 const SMALL_PART_BYTES: usize = 64 * 1024;
 /// Once a set has this many parts, each part may grow to the protocol's size limit.
-const SMALL_PARTS: usize = MAX_SET_PARTS / 2;
+const MAX_SMALL_PARTS: usize = MAX_SET_PARTS / 2;
 
 /// The range of monitor IDs covered by each part of an assignment set.
 #[derive(Debug, Clone, Default, PartialEq, Eq)]
 pub struct Layout {
     /// The lowest ID of each part. A part extends to the next higher bound, and the smallest bound
     /// is the nil UUID.
-    firsts: Vec<MonitorId>,
+    lower_bounds: Vec<MonitorId>,
 }
 
 impl Layout {
     /// Creates a layout from each part's lowest ID. Returns `None` unless the parts cover every ID.
-    pub fn of(firsts: Vec<MonitorId>) -> Option<Self> {
-        firsts.contains(&MonitorId::nil()).then_some(Self { firsts })
+    pub fn from_lower_bounds(lower_bounds: Vec<MonitorId>) -> Option<Self> {
+        lower_bounds.contains(&MonitorId::nil()).then_some(Self { lower_bounds })
     }
 
     /// Returns the lowest ID of each part.
-    pub fn firsts(&self) -> &[MonitorId] {
-        &self.firsts
+    pub fn lower_bounds(&self) -> &[MonitorId] {
+        &self.lower_bounds
     }
 
     /// Returns the index of the part that contains `monitor_id`.
-    pub fn part_of(&self, monitor_id: MonitorId) -> usize {
-        let firsts = self.firsts.iter().enumerate();
-        let below = firsts.filter(|(_, first)| **first <= monitor_id);
-        below.max_by_key(|(_, first)| **first).map_or(0, |(part, _)| part)
+    pub fn part_index(&self, monitor_id: MonitorId) -> usize {
+        let bounds = self.lower_bounds.iter().enumerate();
+        let candidates = bounds.filter(|(_, bound)| **bound <= monitor_id);
+        candidates.max_by_key(|(_, bound)| **bound).map_or(0, |(part, _)| part)
     }
 
     /// Returns the range of IDs that `part` covers.
     pub fn range(&self, part: usize) -> Range<MonitorId> {
-        let first = self.firsts.get(part).copied().unwrap_or_default();
-        let next = self.firsts.iter().filter(|other| **other > first).min();
+        let first = self.lower_bounds.get(part).copied().unwrap_or_default();
+        let next = self.lower_bounds.iter().filter(|other| **other > first).min();
         first..next.copied().unwrap_or(MonitorId::max())
     }
 
     /// Adds a part starting at `lower_bound`, and returns its index.
-    pub fn push(&mut self, first: MonitorId) -> usize {
-        self.firsts.push(first);
-        self.firsts.len() - 1
+    pub fn push(&mut self, lower_bound: MonitorId) -> usize {
+        self.lower_bounds.push(lower_bound);
+        self.lower_bounds.len() - 1
     }
 
     /// Returns the size above which a part is split.
-    pub fn part_bytes(&self) -> usize {
-        if self.firsts.len() < SMALL_PARTS { SMALL_PART_BYTES } else { MAX_SET_PART_BYTES }
+    pub fn max_part_bytes(&self) -> usize {
+        if self.lower_bounds.len() < MAX_SMALL_PARTS { SMALL_PART_BYTES } else { MAX_SET_PART_BYTES }
     }
 }
 
 /// Returns the maximum part size for a new layout of a set of `total` bytes.
-pub fn new_part_bytes(total: usize) -> usize {
-    (total / SMALL_PARTS).clamp(SMALL_PART_BYTES, MAX_SET_PART_BYTES)
+pub fn initial_max_part_bytes(total: usize) -> usize {
+    (total / MAX_SMALL_PARTS).clamp(SMALL_PART_BYTES, MAX_SET_PART_BYTES)
 }
 
 /// Splits items with the given `sizes` into index ranges whose total size is at most `limit`.
 ///
 /// An item larger than `limit` gets its own range. Always returns at least one range.
-pub fn cut(sizes: &[usize], limit: usize) -> Vec<Range<usize>> {
-    let (mut pieces, mut begin, mut filled) = (Vec::new(), 0, 0);
+pub fn split_by_size(sizes: &[usize], limit: usize) -> Vec<Range<usize>> {
+    let (mut pieces, mut start, mut piece_size) = (Vec::new(), 0, 0);
     for (index, size) in sizes.iter().enumerate() {
-        if filled + size > limit && index > begin {
-            pieces.push(begin..index);
-            (begin, filled) = (index, 0);
+        if piece_size + size > limit && index > start {
+            pieces.push(start..index);
+            (start, piece_size) = (index, 0);
         }
-        filled += size;
+        piece_size += size;
     }
-    pieces.push(begin..sizes.len());
+    pieces.push(start..sizes.len());
     pieces
 }
 
@@ -86,31 +86,31 @@ mod tests {
     use proptest::prelude::*;
 
     #[test]
-    fn a_layout_must_cover_the_lowest_id() {
-        assert_eq!(Layout::of(Vec::new()), None);
-        assert_eq!(Layout::of(vec![MonitorId::from_u128(1)]), None);
+    fn layout_requires_nil_lower_bound() {
+        assert_eq!(Layout::from_lower_bounds(Vec::new()), None);
+        assert_eq!(Layout::from_lower_bounds(vec![MonitorId::from_u128(1)]), None);
     }
 
     proptest! {
         #[test]
-        fn every_monitor_is_in_the_range_of_its_part(
-            firsts in prop::collection::btree_set(1u128..1_000, 0..40), id in 0u128..1_000,
+        fn each_id_belongs_to_exactly_one_part(
+            lower_bounds in prop::collection::btree_set(1u128..1_000, 0..40), id in 0u128..1_000,
         ) {
-            let mut layout = Layout::of(vec![MonitorId::nil()]).expect("it covers everything");
-            for first in firsts.iter().rev() {
+            let mut layout = Layout::from_lower_bounds(vec![MonitorId::nil()]).expect("it covers everything");
+            for first in lower_bounds.iter().rev() {
                 layout.push(MonitorId::from_u128(*first));
             }
             let id = MonitorId::from_u128(id);
-            let holds = |part: &usize| layout.range(*part).contains(&id);
-            let holders: Vec<usize> = (0..layout.firsts().len()).filter(holds).collect();
-            prop_assert_eq!(holders, vec![layout.part_of(id)]);
+            let contains_id = |part: &usize| layout.range(*part).contains(&id);
+            let matching_parts: Vec<usize> = (0..layout.lower_bounds().len()).filter(contains_id).collect();
+            prop_assert_eq!(matching_parts, vec![layout.part_index(id)]);
         }
 
         #[test]
-        fn pieces_hold_everything_in_order_and_fit(
+        fn split_preserves_order_and_respects_limit(
             sizes in prop::collection::vec(0usize..200, 0..50), limit in 1usize..300,
         ) {
-            let pieces = cut(&sizes, limit);
+            let pieces = split_by_size(&sizes, limit);
             let items: Vec<usize> = pieces.iter().cloned().flatten().collect();
             prop_assert_eq!(items, (0..sizes.len()).collect::<Vec<_>>());
             for piece in pieces {
@@ -120,11 +120,11 @@ mod tests {
         }
 
         #[test]
-        fn a_set_that_fits_the_link_has_a_layout(items in 0usize..=1_000) {
+        fn initial_layout_stays_within_protocol_limits(items in 0usize..=1_000) {
             let sizes = vec![100 * 1024; items];
-            let limit = new_part_bytes(sizes.iter().sum());
+            let limit = initial_max_part_bytes(sizes.iter().sum());
             prop_assert!(limit <= MAX_SET_PART_BYTES);
-            prop_assert!(cut(&sizes, limit).len() <= MAX_SET_PARTS);
+            prop_assert!(split_by_size(&sizes, limit).len() <= MAX_SET_PARTS);
         }
     }
 }

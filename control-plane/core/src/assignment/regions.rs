@@ -7,10 +7,10 @@ use std::collections::BTreeSet;
 ///
 /// The `*` wildcard expands to `public`: the regions that have had an agent and are neither retired
 /// nor private.
-pub fn seat_names<'a>(
-    named: impl Iterator<Item = &'a str>,
-    known: impl Iterator<Item = &'a str>,
+pub fn voting_region_names<'a>(
+    configured: impl Iterator<Item = &'a str>,
+    public: impl Iterator<Item = &'a str>,
 ) -> BTreeSet<String> {
-    let named: BTreeSet<String> = named.map(str::to_owned).collect();
-    if named.contains("*") { known.map(str::to_owned).collect() } else { named }
+    let configured: BTreeSet<String> = configured.map(str::to_owned).collect();
+    if configured.contains("*") { public.map(str::to_owned).collect() } else { configured }
 }

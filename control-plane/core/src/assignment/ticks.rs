@@ -8,7 +8,7 @@ use super::Slots;
 use crate::time::{TimeDelta, Timestamp};
 
 /// Available tick lengths. Each divides a second evenly, so that later slots stay aligned.
-const TICKS_MS: [TimeDelta; 5] = [
+const TICK_LENGTHS: [TimeDelta; 5] = [
     TimeDelta::from_millis(50),
     TimeDelta::from_millis(25),
     TimeDelta::from_millis(10),
@@ -16,20 +16,20 @@ const TICKS_MS: [TimeDelta; 5] = [
     TimeDelta::from_millis(2),
 ];
 /// Limit on the average number of checks that a region starts per tick.
-const TICK_CHECKS: i64 = 8;
+const MAX_CHECKS_PER_TICK: i64 = 8;
 /// Minimum number of ticks per interval, so that regions remain staggered.
-const FEWEST_TICKS: i64 = 100;
+const MIN_TICKS_PER_INTERVAL: i64 = 100;
 
 impl Slots {
     /// Rounds the anchor up to the next tick, choosing the tick length from the organisation's
     /// `monitor_count`. Has no effect if the count is 0.
     #[must_use]
-    pub fn on_tick(self, monitor_count: usize) -> Self {
+    pub fn align_to_tick(self, monitor_count: usize) -> Self {
         let count = i64::try_from(monitor_count).unwrap_or(i64::MAX);
-        let longest_ms = self.interval_ms / (count / TICK_CHECKS).max(FEWEST_TICKS);
-        let tick = TICKS_MS
+        let max_tick_ms = self.interval_ms / (count / MAX_CHECKS_PER_TICK).max(MIN_TICKS_PER_INTERVAL);
+        let tick = TICK_LENGTHS
             .into_iter()
-            .find(|tick| count > 0 && *tick <= longest_ms)
+            .find(|tick| count > 0 && *tick <= max_tick_ms)
             .unwrap_or(TimeDelta::MILLISECOND);
         let anchor_ms = self.anchor_ms + (Timestamp::UNIX_EPOCH - self.anchor_ms).rem_euclid(tick);
         Self {
@@ -52,7 +52,7 @@ mod tests {
     #[test]
     fn tick_is_shorter_for_more_monitors_and_shorter_intervals() {
         let tick = |(count, interval_ms)| {
-            Slots::new(ts(1), ms(interval_ms)).on_tick(count).anchor_ms.as_millis()
+            Slots::new(ts(1), ms(interval_ms)).align_to_tick(count).anchor_ms.as_millis()
         };
         let cases = [(3_000, 30_000), (10_000, 30_000), (10_000, 10_000), (100_000, 10_000)];
         assert_eq!(cases.map(tick), [50, 10, 5, 1]);
@@ -61,14 +61,14 @@ mod tests {
 
     proptest! {
         #[test]
-        fn slots_move_later_by_less_than_a_tick(
+        fn alignment_delays_by_less_than_one_tick(
             before_end in 1i64..1_000, interval_ms in 1_000i64..100_000, count in 0usize..200_000,
         ) {
             let anchor_ms = interval_ms - before_end;
-            let moved =
-                Slots::new(ts(anchor_ms), ms(interval_ms)).on_tick(count).anchor_ms.as_millis();
-            prop_assert!((0..interval_ms).contains(&moved));
-            prop_assert!((moved - anchor_ms).rem_euclid(interval_ms) < TICKS_MS[0].as_millis());
+            let aligned =
+                Slots::new(ts(anchor_ms), ms(interval_ms)).align_to_tick(count).anchor_ms.as_millis();
+            prop_assert!((0..interval_ms).contains(&aligned));
+            prop_assert!((aligned - anchor_ms).rem_euclid(interval_ms) < TICK_LENGTHS[0].as_millis());
         }
     }
 }

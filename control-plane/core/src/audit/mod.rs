@@ -17,7 +17,7 @@ use serde_json::{Map, Value, json};
 use std::ops::Deref;
 
 /// Fields that are set by the server rather than by users, and so are omitted from diffs.
-const OWN: [&str; 15] = [
+const SERVER_MANAGED_FIELDS: [&str; 15] = [
     "id",
     "revision",
     "created_at",
@@ -35,7 +35,7 @@ const OWN: [&str; 15] = [
     "failure",
 ];
 /// Maximum size of a serialised diff.
-const BYTES: usize = 32_768;
+const MAX_DIFF_BYTES: usize = 32_768;
 
 /// Maps each changed field to `[before, after]`, with `null` for a missing value.
 pub type Changes = Map<String, Value>;
@@ -60,12 +60,12 @@ pub struct Diff(Changes);
 impl Diff {
     /// Lists the fields of `value` as having had no previous value.
     pub fn added(value: &impl Auditable) -> Self {
-        Self(changes(&Value::Null, &value.audit_fields()))
+        Self(diff_fields(&Value::Null, &value.audit_fields()))
     }
 
     /// Lists the fields that differ between two versions.
     pub fn between<T: Auditable>(before: &T, after: &T) -> Self {
-        Self(changes(&before.audit_fields(), &after.audit_fields()))
+        Self(diff_fields(&before.audit_fields(), &after.audit_fields()))
     }
 
     /// Records that the secret in `field` was replaced, without its old or new value.
@@ -94,46 +94,46 @@ pub fn secret_change() -> Value {
 }
 
 /// Returns the fields that differ. Nested fields use dotted paths, such as `policy.quorum`.
-fn changes(before: &Value, after: &Value) -> Changes {
-    let mut found = Changes::new();
-    compare("", before, after, &mut found);
-    if serde_json::to_string(&found).is_ok_and(|text| text.len() <= BYTES) {
-        return found;
+fn diff_fields(before: &Value, after: &Value) -> Changes {
+    let mut changes = Changes::new();
+    collect_changes("", before, after, &mut changes);
+    if serde_json::to_string(&changes).is_ok_and(|text| text.len() <= MAX_DIFF_BYTES) {
+        return changes;
     }
-    found.into_iter().map(|(field, _)| (field, json!(["…", "…"]))).take(BYTES / 128).collect()
+    changes.into_iter().map(|(field, _)| (field, json!(["…", "…"]))).take(MAX_DIFF_BYTES / 128).collect()
 }
 
-fn compare(at: &str, before: &Value, after: &Value, found: &mut Changes) {
+fn collect_changes(path: &str, before: &Value, after: &Value, changes: &mut Changes) {
     if before == after {
         return;
     }
 
-    let none = Map::new();
-    let (Some(old), Some(new)) = (fields(before, &none), fields(after, &none)) else {
-        found.insert(at.to_owned(), json!([before, after]));
+    let empty = Map::new();
+    let (Some(old), Some(new)) = (object_fields(before, &empty), object_fields(after, &empty)) else {
+        changes.insert(path.to_owned(), json!([before, after]));
         return;
     };
 
     let names = old.keys().chain(new.keys().filter(|name| !old.contains_key(*name)));
     for name in names {
-        if at.is_empty() && OWN.contains(&name.as_str()) {
+        if path.is_empty() && SERVER_MANAGED_FIELDS.contains(&name.as_str()) {
             continue;
         }
-        let inner = if at.is_empty() { name.clone() } else { format!("{at}.{name}") };
+        let child_path = if path.is_empty() { name.clone() } else { format!("{path}.{name}") };
         let value = |fields: &Map<String, Value>| fields.get(name).cloned().unwrap_or_default();
-        compare(&inner, &value(old), &value(new), found);
+        collect_changes(&child_path, &value(old), &value(new), changes);
     }
 }
 
 /// Returns the fields of a JSON object, treating `null` as an empty object.
-fn fields<'a>(value: &'a Value, none: &'a Map<String, Value>) -> Option<&'a Map<String, Value>> {
-    if value.is_null() { Some(none) } else { value.as_object() }
+fn object_fields<'a>(value: &'a Value, empty: &'a Map<String, Value>) -> Option<&'a Map<String, Value>> {
+    if value.is_null() { Some(empty) } else { value.as_object() }
 }
 
 /// Quotes `text` as a CSV cell, escaping anything that a spreadsheet would evaluate as a formula.
-pub fn cell(text: &str) -> String {
-    let runs = text.starts_with(['=', '+', '-', '@', '\t', '\r']);
-    format!("\"{}{}\"", if runs { "'" } else { "" }, text.replace('"', "\"\""))
+pub fn escape_csv_cell(text: &str) -> String {
+    let is_formula = text.starts_with(['=', '+', '-', '@', '\t', '\r']);
+    format!("\"{}{}\"", if is_formula { "'" } else { "" }, text.replace('"', "\"\""))
 }
 
 #[cfg(test)]
@@ -146,22 +146,22 @@ mod tests {
             json!({"id": 1, "name": "a", "policy": {"quorum": "all"}, "labels": {"x": "1"}});
         let after = json!({"id": 2, "name": "a", "policy": {"quorum": "any"}});
         let expected = json!({"policy.quorum": ["all", "any"], "labels.x": ["1", null]});
-        assert_eq!(Value::Object(changes(&before, &after)), expected);
+        assert_eq!(Value::Object(diff_fields(&before, &after)), expected);
         assert_eq!(
-            Value::Object(changes(&Value::Null, &json!({"name": "a"}))),
+            Value::Object(diff_fields(&Value::Null, &json!({"name": "a"}))),
             json!({"name": [null, "a"]})
         );
     }
 
     #[test]
-    fn a_large_change_names_its_fields() {
-        let found = changes(&json!({"body": "a".repeat(40_000)}), &json!({"body": "b"}));
-        assert_eq!(Value::Object(found), json!({"body": ["…", "…"]}));
+    fn oversized_diff_keeps_only_field_names() {
+        let diff = diff_fields(&json!({"body": "a".repeat(40_000)}), &json!({"body": "b"}));
+        assert_eq!(Value::Object(diff), json!({"body": ["…", "…"]}));
     }
 
     #[test]
-    fn a_cell_is_no_formula() {
-        assert_eq!(cell("=1+1"), "\"'=1+1\"");
-        assert_eq!(cell("say \"hi\""), "\"say \"\"hi\"\"\"");
+    fn csv_cell_escapes_formulas_and_quotes() {
+        assert_eq!(escape_csv_cell("=1+1"), "\"'=1+1\"");
+        assert_eq!(escape_csv_cell("say \"hi\""), "\"say \"\"hi\"\"\"");
     }
 }

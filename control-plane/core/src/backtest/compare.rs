@@ -32,98 +32,102 @@ words!(
 /// Compares an outage's notification under the proposed policy with the baseline. Either side may
 /// be absent.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
-pub struct Compared {
+pub struct OutageComparison {
     pub difference: Difference,
     /// The index of the outage in the proposed list.
     pub proposed: Option<usize>,
     /// The index of the outage in the baseline list.
-    pub other: Option<usize>,
+    #[serde(rename = "other")]
+pub baseline: Option<usize>,
     /// The start of the first failed check in either list.
     pub first_failed_at: Timestamp,
     /// Time from the first failed check to the notification under the proposed policy.
-    pub proposed_delay_ms: Option<TimeDelta>,
-    pub other_delay_ms: Option<TimeDelta>,
-    pub why: String,
+    #[serde(rename = "proposed_delay_ms")]
+pub proposed_delay: Option<TimeDelta>,
+    #[serde(rename = "other_delay_ms")]
+pub baseline_delay: Option<TimeDelta>,
+    #[serde(rename = "why")]
+pub reason: String,
 }
 
 /// Pairs up the notified outages in both lists, and returns the comparisons in chronological order.
 ///
 /// Each baseline outage is paired with the first unmatched proposed outage that overlaps it. Open
 /// outages are treated as lasting indefinitely.
-pub fn compare(proposed: &[Outage], other: &[Outage]) -> Vec<Compared> {
+pub fn compare(proposed: &[Outage], baseline: &[Outage]) -> Vec<OutageComparison> {
     let notified = |outages: &[Outage]| -> Vec<(usize, Timestamp)> {
-        let paged = outages.iter().enumerate();
-        paged.filter_map(|(index, outage)| Some((index, outage.paged_at()?))).collect()
+        let indexed = outages.iter().enumerate();
+        indexed.filter_map(|(index, outage)| Some((index, outage.first_notified_at()?))).collect()
     };
-    let mut free = notified(proposed);
-    let mut compared = Vec::new();
+    let mut unmatched = notified(proposed);
+    let mut comparisons = Vec::new();
 
-    for (index, notified_at) in notified(other) {
-        let was = &other[index];
-        let found = free.iter().position(|(new, _)| overlaps(&proposed[*new], was));
-        let pair = found.map(|position| free.remove(position));
-        let first_failed_at = pair.map_or(was.first_failed_at, |(new, _)| {
-            proposed[new].first_failed_at.min(was.first_failed_at)
+    for (index, notified_at) in notified(baseline) {
+        let baseline_outage = &baseline[index];
+        let match_position = unmatched.iter().position(|(proposed_index, _)| overlaps(&proposed[*proposed_index], baseline_outage));
+        let matched = match_position.map(|position| unmatched.remove(position));
+        let first_failed_at = matched.map_or(baseline_outage.first_failed_at, |(proposed_index, _)| {
+            proposed[proposed_index].first_failed_at.min(baseline_outage.first_failed_at)
         });
-        let (difference, why) = match pair {
+        let (difference, reason) = match matched {
             Some(_) => (Difference::Same, "people are notified with either policy".to_owned()),
-            None => lost(was, proposed),
+            None => explain_dropped_notification(baseline_outage, proposed),
         };
-        compared.push(Compared {
+        comparisons.push(OutageComparison {
             difference,
-            proposed: pair.map(|(new, _)| new),
-            other: Some(index),
+            proposed: matched.map(|(proposed_index, _)| proposed_index),
+            baseline: Some(index),
             first_failed_at,
-            proposed_delay_ms: pair.map(|(_, at)| at - first_failed_at),
-            other_delay_ms: Some(notified_at - first_failed_at),
-            why,
+            proposed_delay: matched.map(|(_, at)| at - first_failed_at),
+            baseline_delay: Some(notified_at - first_failed_at),
+            reason,
         });
     }
 
-    for (index, notified_at) in free {
+    for (index, notified_at) in unmatched {
         let outage = &proposed[index];
-        let seen = other.iter().any(|was| overlaps(outage, was));
-        let why = match seen {
+        let had_incident = baseline.iter().any(|baseline_outage| overlaps(outage, baseline_outage));
+        let reason = match had_incident {
             true => "there was an incident, and it had no notification of its own",
             false => "there was no incident",
         };
-        compared.push(Compared {
+        comparisons.push(OutageComparison {
             difference: Difference::New,
             proposed: Some(index),
-            other: None,
+            baseline: None,
             first_failed_at: outage.first_failed_at,
-            proposed_delay_ms: Some(notified_at - outage.first_failed_at),
-            other_delay_ms: None,
-            why: why.to_owned(),
+            proposed_delay: Some(notified_at - outage.first_failed_at),
+            baseline_delay: None,
+            reason: reason.to_owned(),
         });
     }
 
-    compared.sort_by_key(|line| line.first_failed_at);
-    compared
+    comparisons.sort_by_key(|comparison| comparison.first_failed_at);
+    comparisons
 }
 
 /// Classifies and explains a notification that the proposed policy would not send.
-fn lost(was: &Outage, proposed: &[Outage]) -> (Difference, String) {
-    let covering = proposed.iter().find(|outage| overlaps(outage, was));
-    if covering.is_some_and(|outage| outage.paged_at().is_some()) {
-        let why = "it belongs to an outage that people know of";
-        return (Difference::Saved, why.to_owned());
+fn explain_dropped_notification(baseline: &Outage, proposed: &[Outage]) -> (Difference, String) {
+    let overlapping = proposed.iter().find(|outage| overlaps(outage, baseline));
+    if overlapping.is_some_and(|outage| outage.first_notified_at().is_some()) {
+        let reason = "it belongs to an outage that people know of";
+        return (Difference::Saved, reason.to_owned());
     }
 
-    let stays = match covering {
+    let outcome = match overlapping {
         Some(_) => "the incident would stay below the quorum",
         None => "there would be no incident",
     };
-    let missed = if was.acknowledged {
+    let evidence = if baseline.acknowledged {
         Some("although somebody acknowledged it")
-    } else if was.verdict == Verdict::Down && was.scope == Scope::Global {
+    } else if baseline.verdict == Verdict::Down && baseline.scope == Scope::Global {
         Some("although every region with data failed")
     } else {
         None
     };
-    match missed {
-        Some(real) => (Difference::Missed, format!("{stays}, {real}")),
-        None => (Difference::Saved, format!("{stays}, and some region always saw it healthy")),
+    match evidence {
+        Some(evidence) => (Difference::Missed, format!("{outcome}, {evidence}")),
+        None => (Difference::Saved, format!("{outcome}, and some region always saw it healthy")),
     }
 }
 

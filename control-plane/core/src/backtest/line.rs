@@ -1,11 +1,11 @@
 //! Tracks a backtest's incidents in memory, mirroring how the database stores them.
 
-use super::{Outage, Page};
+use super::{Outage, NotificationRecord};
 use crate::correlation::{Evaluation, RegionState, RegionView, Scope, Verdict};
 use crate::ids::IncidentId;
-use crate::incident::{Change, Ending, EventKind, Input, Open, OutagePhase, Plan, end, flap, plan};
+use crate::incident::{Change, ClosureReason, EventKind, Input, OpenIncident, OutagePhase, Plan, close_unrecovered, flap, plan};
 use crate::notification::NoticeKind;
-use crate::paging::{self, Candidate, Send, SuppressionReason, Traits, Waiting};
+use crate::paging::{self, Candidate, PlannedAnnouncement, SuppressionReason, GroupingAttributes, PendingIntent};
 use crate::subject::SubjectKind;
 use crate::time::{TimeDelta, Timestamp};
 use hyperverge_protocol::monitor::MonitorSpec;
@@ -13,46 +13,46 @@ use std::collections::{BTreeMap, BTreeSet};
 
 /// Simulates the sequence of incidents for one monitor under one policy.
 #[derive(Debug)]
-pub(super) struct Line {
-    group_wait_ms: TimeDelta,
+pub(super) struct IncidentSimulator {
+    group_wait: TimeDelta,
     name: String,
     labels: BTreeMap<String, String>,
     /// The times at which incidents opened or resolved, used to detect flapping.
-    turns: Vec<flap::Turn>,
+    transitions: Vec<flap::Transition>,
     /// The earliest time at which the incident may resolve, if the monitor is flapping.
     settle_until: Option<Timestamp>,
     verdict: Verdict,
-    notify_after_ms: TimeDelta,
+    notify_after: TimeDelta,
     /// When due notifications were last checked.
-    looked_at: Timestamp,
+    last_polled_at: Timestamp,
     /// All incidents so far. Verdict changes apply to the most recent open incident.
-    incidents: Vec<Incident>,
+    incidents: Vec<SimulatedIncident>,
 }
 
 #[derive(Debug)]
-struct Incident {
-    open: Open,
+struct SimulatedIncident {
+    state: OpenIncident,
     /// Sequence number of the latest timeline event.
-    event: i64,
-    waiting: Vec<Waiting>,
+    last_event_number: i64,
+    pending: Vec<PendingIntent>,
     /// Whether the opening notification is being delayed by `notify_after`.
     is_suppressed: bool,
     /// Whether users have already been notified that the outage is global.
-    is_known_global: bool,
+    notified_as_global: bool,
     outage: Outage,
 }
 
-impl Line {
-    pub(super) fn new(group_wait_ms: TimeDelta) -> Self {
+impl IncidentSimulator {
+    pub(super) fn new(group_wait: TimeDelta) -> Self {
         Self {
-            group_wait_ms,
+            group_wait,
             name: String::new(),
             labels: BTreeMap::new(),
-            turns: Vec::new(),
+            transitions: Vec::new(),
             settle_until: None,
             verdict: Verdict::Unknown,
-            notify_after_ms: TimeDelta::ZERO,
-            looked_at: Timestamp::MIN,
+            notify_after: TimeDelta::ZERO,
+            last_polled_at: Timestamp::MIN,
             incidents: Vec::new(),
         }
     }
@@ -65,146 +65,146 @@ impl Line {
     ///
     /// Overdue notifications are ignored, because they are waiting for the verdict to change.
     pub(super) fn next_due(&self) -> Option<Timestamp> {
-        let waiting = self.incidents.iter().flat_map(|incident| &incident.waiting);
-        let due = waiting.map(|intent| intent.due_at).chain(self.settle_until);
-        due.filter(|at| *at > self.looked_at).min()
+        let pending = self.incidents.iter().flat_map(|incident| &incident.pending);
+        let due = pending.map(|intent| intent.due_at).chain(self.settle_until);
+        due.filter(|at| *at > self.last_polled_at).min()
     }
 
     /// Runs the incident planner on `evaluation` and applies the resulting change.
-    pub(super) fn decide(&mut self, spec: &MonitorSpec, evaluation: Evaluation, now: Timestamp) {
+    pub(super) fn handle_evaluation(&mut self, spec: &MonitorSpec, evaluation: Evaluation, now: Timestamp) {
         if self.name != spec.name || self.labels != spec.labels {
             self.name.clone_from(&spec.name);
             self.labels.clone_from(&spec.labels);
         }
 
-        let first_failing = evaluation.first_failing();
+        let first_failing = evaluation.first_down_at();
         self.verdict = evaluation.verdict;
-        self.notify_after_ms = TimeDelta::from_millis(spec.policy.notify_after_ms());
+        self.notify_after = TimeDelta::from_millis(spec.policy.notify_after_ms());
 
         // A backtest compares policies, so it ignores incidents about missing data.
         let input = Input {
-            open: self.running().map(|incident| incident.open.clone()),
-            turns: self.turns.clone(),
+            open_incident: self.current_incident().map(|incident| incident.state.clone()),
+            transitions: self.transitions.clone(),
             settle_until: self.settle_until,
-            ..Input::new(spec, evaluation, self.group_wait_ms)
+            ..Input::new(spec, evaluation, self.group_wait)
         };
-        let Plan { change, settle_until, turns } = plan(&input, now);
-        (self.settle_until, self.turns) = (settle_until, turns);
+        let Plan { change, settle_until, transitions } = plan(&input, now);
+        (self.settle_until, self.transitions) = (settle_until, transitions);
 
         let Some(change) = change else { return };
-        let is_over = change.kind() == EventKind::Resolved;
+        let is_resolved = change.kind() == EventKind::Resolved;
         self.apply(change, first_failing, now);
-        if is_over && input.open.is_some_and(|open| open.is_outage()) {
-            self.decide(spec, input.evaluation, now);
+        if is_resolved && input.open_incident.is_some_and(|open| open.is_outage()) {
+            self.handle_evaluation(spec, input.evaluation, now);
         }
     }
 
     /// Closes all open incidents because the monitor is no longer being checked.
-    pub(super) fn end(&mut self, ending: Ending, now: Timestamp) {
-        while let Some(open) = self.running().map(|incident| incident.open.clone()) {
-            let Some(change) = end(&self.name, &self.labels, &open, ending, now) else { return };
+    pub(super) fn close_open_incidents(&mut self, ending: ClosureReason, now: Timestamp) {
+        while let Some(open) = self.current_incident().map(|incident| incident.state.clone()) {
+            let Some(change) = close_unrecovered(&self.name, &self.labels, &open, ending, now) else { return };
             self.settle_until = None;
             self.apply(change, None, now);
         }
     }
 
     /// Sends the notifications that are due, without considering any other monitors.
-    pub(super) fn settle(&mut self, now: Timestamp) {
-        self.looked_at = now;
-        let waits = |incident: &Incident| !incident.waiting.is_empty();
-        if !self.incidents.iter().any(waits) {
+    pub(super) fn send_due_notifications(&mut self, now: Timestamp) {
+        self.last_polled_at = now;
+        let has_pending = |incident: &SimulatedIncident| !incident.pending.is_empty();
+        if !self.incidents.iter().any(has_pending) {
             return;
         }
 
-        let all = (0u128..).zip(&self.incidents).filter(|(_, incident)| waits(incident));
-        let candidates = all.map(|(index, incident)| self.candidate(index, incident)).collect();
+        let pending = (0u128..).zip(&self.incidents).filter(|(_, incident)| has_pending(incident));
+        let candidates = pending.map(|(index, incident)| self.paging_candidate(index, incident)).collect();
         let plan = paging::plan(&paging::Input { candidates, ..paging::Input::default() }, now);
-        let at = |id: IncidentId| usize::try_from(id.as_u128()).unwrap_or(usize::MAX);
+        let to_index = |id: IncidentId| usize::try_from(id.as_u128()).unwrap_or(usize::MAX);
 
-        for send in &plan.sends {
-            let Some(incident) = self.incidents.get_mut(at(send.incident_id)) else { continue };
-            incident.settled(|event| event == send.event_number || send.folded.contains(&event));
-            incident.tell(send, now);
-            incident.note(now);
+        for send in &plan.announcements {
+            let Some(incident) = self.incidents.get_mut(to_index(send.incident_id)) else { continue };
+            incident.remove_pending(|event| event == send.event_number || send.merged_events.contains(&event));
+            incident.record_notification(send, now);
+            incident.record_event(now);
         }
 
         for suppressed in &plan.suppressions {
-            let Some(incident) = self.incidents.get_mut(at(suppressed.incident_id)) else {
+            let Some(incident) = self.incidents.get_mut(to_index(suppressed.incident_id)) else {
                 continue;
             };
-            let notify_at = incident.open.started_at + self.notify_after_ms;
+            let notify_at = incident.state.started_at + self.notify_after;
             if suppressed.reason == SuppressionReason::NotifyAfter {
-                incident.waiting.iter_mut().for_each(|intent| intent.due_at = notify_at);
+                incident.pending.iter_mut().for_each(|intent| intent.due_at = notify_at);
                 incident.is_suppressed = true;
-                incident.refresh();
+                incident.update_phase();
             }
         }
 
-        for fold in &plan.folds {
-            let Some(incident) = self.incidents.get_mut(at(fold.incident_id)) else { continue };
-            incident.settled(|event| fold.events.contains(&event));
-            incident.note(now);
+        for fold in &plan.dismissals {
+            let Some(incident) = self.incidents.get_mut(to_index(fold.incident_id)) else { continue };
+            incident.remove_pending(|event| fold.events.contains(&event));
+            incident.record_event(now);
         }
     }
 
-    fn candidate(&self, index: u128, incident: &Incident) -> Candidate {
+    fn paging_candidate(&self, index: u128, incident: &SimulatedIncident) -> Candidate {
         let resolved = incident.outage.resolved_at.is_some();
         Candidate {
             incident_id: IncidentId::from_u128(index),
             subject: SubjectKind::Monitor,
             name: self.name.clone(),
             verdict: self.verdict,
-            scope: incident.open.scope,
-            started_at: incident.open.started_at,
+            scope: incident.state.scope,
+            started_at: incident.state.started_at,
             resolved,
-            paged: incident.open.is_announced(),
-            is_unheard: false,
-            failed_at: None,
+            paged: incident.state.is_announced(),
+            is_undelivered: false,
+            quorum_failed_at: None,
             group: None,
-            waiting: incident.waiting.clone(),
-            traits: Traits::default(),
+            pending: incident.pending.clone(),
+            attributes: GroupingAttributes::default(),
             parents: Vec::new(),
-            interval_ms: TimeDelta::ZERO,
-            recheck_ms: TimeDelta::ZERO,
+            interval: TimeDelta::ZERO,
+            recovery_window: TimeDelta::ZERO,
             suppression: None,
             others_healthy_at: None,
             notified_by_region: false,
-            before_upgrade: false,
-            found_late: false,
-            recovers: false,
-            is_collected: false,
-            was_covered: false,
+            predates_upgrade: false,
+            detected_late: false,
+            is_recovering: false,
+            has_waited_for_group: false,
+            was_fully_suppressed: false,
             severity: None,
-            notify_at: (self.notify_after_ms > TimeDelta::ZERO)
-                .then(|| incident.open.started_at + self.notify_after_ms),
+            notify_at: (self.notify_after > TimeDelta::ZERO)
+                .then(|| incident.state.started_at + self.notify_after),
             ended_at: incident.outage.resolved_at,
         }
     }
 
-    fn running(&self) -> Option<&Incident> {
+    fn current_incident(&self) -> Option<&SimulatedIncident> {
         self.incidents.iter().rfind(|incident| incident.outage.resolved_at.is_none())
     }
 
     fn apply(&mut self, change: Change, first_failing: Option<Timestamp>, now: Timestamp) {
         if change.kind() == EventKind::Opened {
-            self.incidents.push(Incident::opened(&change, now));
+            self.incidents.push(SimulatedIncident::new(&change, now));
         }
         if let Some(incident) =
-            self.incidents.iter_mut().rfind(|it| it.outage.resolved_at.is_none())
+            self.incidents.iter_mut().rfind(|incident| incident.outage.resolved_at.is_none())
         {
-            incident.change(change, first_failing, now);
+            incident.apply_change(change, first_failing, now);
         }
     }
 }
 
-impl Incident {
-    fn opened(change: &Change, now: Timestamp) -> Self {
+impl SimulatedIncident {
+    fn new(change: &Change, now: Timestamp) -> Self {
         Self {
-            open: Open::new(change.verdict, change.scope, change.started_at, now),
-            event: 0,
-            waiting: Vec::new(),
+            state: OpenIncident::new(change.verdict, change.scope, change.started_at, now),
+            last_event_number: 0,
+            pending: Vec::new(),
             is_suppressed: false,
-            is_known_global: false,
+            notified_as_global: false,
             outage: Outage {
                 opened_at: now,
                 resolved_at: None,
@@ -214,17 +214,17 @@ impl Incident {
                 cause: None,
                 regions: Vec::new(),
                 summary: String::new(),
-                pages: Vec::new(),
+                notifications: Vec::new(),
                 acknowledged: false,
             },
         }
     }
 
     /// Applies `change` in the same way as the database would.
-    fn change(&mut self, change: Change, first_failing: Option<Timestamp>, now: Timestamp) {
-        self.open.flaps = change.flaps(self.open.flaps);
-        let relapses = self.open.details.relapses;
-        self.open.details = change.details().clone();
+    fn apply_change(&mut self, change: Change, first_failing: Option<Timestamp>, now: Timestamp) {
+        self.state.is_flapping = change.is_flapping_after(self.state.is_flapping);
+        let relapses = self.state.details.relapses;
+        self.state.details = change.details().clone();
 
         let outage = &mut self.outage;
         outage.first_failed_at =
@@ -232,7 +232,7 @@ impl Incident {
         if change.kind() == EventKind::Resolved {
             outage.resolved_at = Some(now);
         }
-        if (badness(change.verdict), change.scope) >= (badness(outage.verdict), outage.scope) {
+        if (verdict_rank(change.verdict), change.scope) >= (verdict_rank(outage.verdict), outage.scope) {
             (outage.verdict, outage.scope) = (change.verdict, change.scope);
         }
         if change.kind() != EventKind::Resolved {
@@ -243,77 +243,77 @@ impl Incident {
         outage.cause.clone_from(&change.cause);
         outage.summary = change.summary;
 
-        (self.open.verdict, self.open.scope) = (change.verdict, change.scope);
-        self.open.started_at = change.started_at;
-        self.is_known_global &=
-            change.verdict == Verdict::Down && self.open.details.relapses == relapses;
-        self.open.cause = change.cause;
-        self.open.regions = change.regions;
+        (self.state.verdict, self.state.scope) = (change.verdict, change.scope);
+        self.state.started_at = change.started_at;
+        self.notified_as_global &=
+            change.verdict == Verdict::Down && self.state.details.relapses == relapses;
+        self.state.cause = change.cause;
+        self.state.regions = change.regions;
 
-        self.note(now);
+        self.record_event(now);
         if let Some(intent) = change.intent {
-            self.waiting.push(Waiting {
-                event_number: self.event,
+            self.pending.push(PendingIntent {
+                event_number: self.last_event_number,
                 kind: intent.kind,
                 due_at: intent.due_at,
-                quiet: intent.quiet,
+                is_low_priority: intent.is_low_priority,
             });
         }
-        self.refresh();
+        self.update_phase();
     }
 
-    fn tell(&mut self, send: &Send, now: Timestamp) {
+    fn record_notification(&mut self, send: &PlannedAnnouncement, now: Timestamp) {
         // Backtests only compare notifications about outages and failure rates.
-        let is_news = match send.kind {
-            NoticeKind::Resolved => send.opening_included || !self.outage.pages.is_empty(),
-            _ if send.quiet => self.open.is_rate(),
-            _ => !self.is_known_global,
+        let should_record = match send.kind {
+            NoticeKind::Resolved => send.opening_included || !self.outage.notifications.is_empty(),
+            _ if send.is_low_priority => self.state.is_failure_rate(),
+            _ => !self.notified_as_global,
         };
 
-        if send.quiet {
+        if send.is_low_priority {
             // Backtests have no routes, so failures below the quorum notify nobody.
-            self.open.stays_warning |= self.open.verdict == Verdict::Degraded;
+            self.state.stays_warning |= self.state.verdict == Verdict::Degraded;
         } else {
-            self.open.phase = OutagePhase::Announced;
-            self.is_known_global |= self.open.scope == Scope::Global;
+            self.state.phase = OutagePhase::Announced;
+            self.notified_as_global |= self.state.scope == Scope::Global;
         }
-        if !is_news {
+        if !should_record {
             return;
         }
 
-        self.outage.pages.push(Page {
+        self.outage.notifications.push(NotificationRecord {
             at: now,
             kind: send.kind,
             opening_included: send.opening_included,
-            scope: self.open.scope,
-            regions: failing_regions(&self.open.regions).collect(),
+            scope: self.state.scope,
+            regions: failing_regions(&self.state.regions).collect(),
         });
     }
 
     /// Removes the pending notifications whose event number satisfies `is_handled`.
-    fn settled(&mut self, is: impl Fn(i64) -> bool) {
-        self.waiting.retain(|intent| !is(intent.event_number));
-        self.refresh();
+    fn remove_pending(&mut self, is_handled: impl Fn(i64) -> bool) {
+        self.pending.retain(|intent| !is_handled(intent.event_number));
+        self.update_phase();
     }
 
     /// Adds an event to the timeline.
-    fn note(&mut self, now: Timestamp) {
-        self.event += 1;
-        self.open.changed_at = now;
-        if self.open.verdict == Verdict::Down {
-            self.open.widest_down = self.open.widest_down.max(Some(self.open.scope));
+    fn record_event(&mut self, now: Timestamp) {
+        self.last_event_number += 1;
+        self.state.changed_at = now;
+        if self.state.verdict == Verdict::Down {
+            self.state.max_down_scope = self.state.max_down_scope.max(Some(self.state.scope));
         }
     }
 
-    fn refresh(&mut self) {
-        let waits = self.waiting.iter().any(|it| it.kind == NoticeKind::Opened && !it.quiet);
-        self.is_suppressed &= waits;
-        self.open.phase =
-            OutagePhase::new(self.open.is_announced(), waits.then_some(self.is_suppressed));
+    fn update_phase(&mut self) {
+        let is_opening_pending = self.pending.iter().any(|pending| pending.kind == NoticeKind::Opened && !pending.is_low_priority);
+        self.is_suppressed &= is_opening_pending;
+        self.state.phase =
+            OutagePhase::new(self.state.is_announced(), is_opening_pending.then_some(self.is_suppressed));
     }
 }
 
-fn badness(verdict: Verdict) -> u8 {
+fn verdict_rank(verdict: Verdict) -> u8 {
     match verdict {
         Verdict::Down => 2,
         Verdict::Degraded => 1,

@@ -17,12 +17,12 @@ use crate::correlation::{Scope, Verdict};
 use crate::history::{History, Replay, ReplayPolicy};
 use crate::notification::NoticeKind;
 use crate::time::{TimeDelta, Timestamp};
-use line::Line;
+use line::IncidentSimulator;
 use serde::{Deserialize, Serialize};
 
-pub use compare::{Compared, Difference, compare};
-pub use report::{Question, Report, count, report};
-pub use unknown::{Read, unknowable};
+pub use compare::{OutageComparison, Difference, compare};
+pub use report::{BacktestParams, Report, count_differences, build_report};
+pub use unknown::{InputStats, list_caveats};
 
 /// An incident, either simulated by a backtest or loaded from storage.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
@@ -44,21 +44,22 @@ pub struct Outage {
     /// The incident's latest summary.
     pub summary: String,
     /// The notifications that were sent, or would have been sent.
-    pub pages: Vec<Page>,
+    #[serde(rename = "pages")]
+pub notifications: Vec<NotificationRecord>,
     /// Whether a user acknowledged the incident. Always `false` for simulated incidents.
     pub acknowledged: bool,
 }
 
 impl Outage {
     /// Returns when users were first notified that the outage had started.
-    pub fn paged_at(&self) -> Option<Timestamp> {
-        self.pages.iter().find(|page| page.tells_the_beginning()).map(|page| page.at)
+    pub fn first_notified_at(&self) -> Option<Timestamp> {
+        self.notifications.iter().find(|notification| notification.announces_outage()).map(|notification| notification.at)
     }
 }
 
 /// A notification about an outage.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
-pub struct Page {
+pub struct NotificationRecord {
     pub at: Timestamp,
     pub kind: NoticeKind,
     /// Whether this notification reports both the start and the resolution, because the outage
@@ -69,8 +70,8 @@ pub struct Page {
     pub regions: Vec<String>,
 }
 
-impl Page {
-    fn tells_the_beginning(&self) -> bool {
+impl NotificationRecord {
+    fn announces_outage(&self) -> bool {
         self.kind != NoticeKind::Resolved || self.opening_included
     }
 }
@@ -78,40 +79,40 @@ impl Page {
 /// Replays `history` up to `until`, and returns the outages in chronological order.
 pub fn run(
     history: &History,
-    asked: ReplayPolicy<'_>,
-    group_wait_ms: TimeDelta,
+    policy: ReplayPolicy<'_>,
+    group_wait: TimeDelta,
     until: Timestamp,
 ) -> Vec<Outage> {
-    let mut replay = Replay::new(history, asked);
-    let mut line = Line::new(group_wait_ms);
+    let mut replay = Replay::new(history, policy);
+    let mut simulator = IncidentSimulator::new(group_wait);
 
     loop {
-        let due = line.next_due();
-        let next = [replay.next_moment(), due].into_iter().flatten().min();
-        let Some(now) = next.filter(|at| *at <= until) else { return line.into_outages() };
-        replay.go(now);
+        let due = simulator.next_due();
+        let next = [replay.next_event_at(), due].into_iter().flatten().min();
+        let Some(now) = next.filter(|at| *at <= until) else { return simulator.into_outages() };
+        replay.advance_to(now);
         if let Some(ending) = replay.ending() {
-            line.end(ending, now);
+            simulator.close_open_incidents(ending, now);
         }
 
-        let vote = match due {
+        let latest_evaluation = match due {
             // A due notification needs the current verdict, even if it hasn't changed.
             Some(at) if at <= now => replay.evaluation(),
-            _ => replay.changed_evaluation(),
+            _ => replay.evaluate_if_changed(),
         };
-        if let Some((evaluation, spec)) = vote.zip(replay.spec()) {
-            line.decide(spec, evaluation, now);
+        if let Some((evaluation, spec)) = latest_evaluation.zip(replay.spec()) {
+            simulator.handle_evaluation(spec, evaluation, now);
         }
-        line.settle(now);
+        simulator.send_due_notifications(now);
     }
 }
 
 /// Removes the outages that resolved before `from`, and the notifications sent before `from`.
-pub fn within(outages: Vec<Outage>, from: Timestamp) -> Vec<Outage> {
-    let there = |outage: &Outage| outage.resolved_at.is_none_or(|at| at >= from);
-    let mut outages: Vec<Outage> = outages.into_iter().filter(there).collect();
+pub fn trim_before(outages: Vec<Outage>, from: Timestamp) -> Vec<Outage> {
+    let is_in_range = |outage: &Outage| outage.resolved_at.is_none_or(|at| at >= from);
+    let mut outages: Vec<Outage> = outages.into_iter().filter(is_in_range).collect();
     for outage in &mut outages {
-        outage.pages.retain(|page| page.at >= from);
+        outage.notifications.retain(|notification| notification.at >= from);
     }
     outages
 }

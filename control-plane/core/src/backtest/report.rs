@@ -1,6 +1,6 @@
 //! Runs a backtest and builds its report.
 
-use super::{Compared, Difference, Outage, Read, compare, run, unknowable, within};
+use super::{OutageComparison, Difference, Outage, InputStats, compare, run, list_caveats, trim_before};
 use crate::history::{History, ReplayPolicy};
 use crate::time::{TimeDelta, Timestamp};
 use hyperverge_protocol::monitor::MonitorSpec;
@@ -8,16 +8,18 @@ use serde::{Deserialize, Serialize};
 
 /// The parameters of a backtest.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
-pub struct Question {
+pub struct BacktestParams {
     /// The monitor spec with the proposed policy and regions.
     pub proposed: MonitorSpec,
     /// The monitor spec with its current policy.
-    pub present: MonitorSpec,
+    #[serde(rename = "present")]
+pub current: MonitorSpec,
     /// Start of the reported time range. The replay starts earlier, to pick up streaks and
     /// incidents that were already in progress.
     pub from: Timestamp,
     pub until: Timestamp,
-    pub group_wait_ms: TimeDelta,
+    #[serde(rename = "group_wait_ms")]
+pub group_wait: TimeDelta,
 }
 
 /// The result of a backtest.
@@ -28,53 +30,59 @@ pub struct Report {
     /// Outages under the proposed policy.
     pub proposed: Vec<Outage>,
     /// Outages under the current policy, replayed from the same results.
-    pub present: Vec<Outage>,
+    #[serde(rename = "present")]
+pub current: Vec<Outage>,
     /// Outages that actually occurred.
-    pub sent: Vec<Outage>,
-    pub against_sent: Vec<Compared>,
-    pub against_present: Vec<Compared>,
-    pub read: Read,
+    #[serde(rename = "sent")]
+pub actual: Vec<Outage>,
+    #[serde(rename = "against_sent")]
+pub compared_to_actual: Vec<OutageComparison>,
+    #[serde(rename = "against_present")]
+pub compared_to_current: Vec<OutageComparison>,
+    #[serde(rename = "read")]
+pub input_stats: InputStats,
     /// Human-readable limitations of the backtest.
-    pub unknown: Vec<String>,
+    #[serde(rename = "unknown")]
+pub caveats: Vec<String>,
 }
 
 /// Runs the backtest and compares its result with the `actual` incidents.
-pub fn report(question: &Question, history: &History, sent: Vec<Outage>, read: Read) -> Report {
-    let Question { proposed, present, from, until, group_wait_ms } = question;
-    let line = |spec| within(run(history, ReplayPolicy::By(spec), *group_wait_ms, *until), *from);
-    let (by_proposed, by_present) = (line(proposed), line(present));
-    let against_sent = compare(&by_proposed, &sent);
-    let against_present = compare(&by_proposed, &by_present);
+pub fn build_report(params: &BacktestParams, history: &History, actual: Vec<Outage>, input_stats: InputStats) -> Report {
+    let BacktestParams { proposed, current, from, until, group_wait } = params;
+    let simulate = |spec| trim_before(run(history, ReplayPolicy::Override(spec), *group_wait, *until), *from);
+    let (proposed_outages, current_outages) = (simulate(proposed), simulate(current));
+    let compared_to_actual = compare(&proposed_outages, &actual);
+    let compared_to_current = compare(&proposed_outages, &current_outages);
     Report {
-        summary: summary(&by_proposed, &sent, &against_sent),
-        unknown: unknowable(history, &read, proposed, *from),
-        proposed: by_proposed,
-        present: by_present,
-        sent,
-        against_sent,
-        against_present,
-        read,
+        summary: summarise(&proposed_outages, &actual, &compared_to_actual),
+        caveats: list_caveats(history, &input_stats, proposed, *from),
+        proposed: proposed_outages,
+        current: current_outages,
+        actual,
+        compared_to_actual,
+        compared_to_current,
+        input_stats,
     }
 }
 
 /// Counts the comparisons that are classified as `difference`.
-pub fn count(compared: &[Compared], difference: Difference) -> usize {
-    compared.iter().filter(|line| line.difference == difference).count()
+pub fn count_differences(comparisons: &[OutageComparison], difference: Difference) -> usize {
+    comparisons.iter().filter(|comparison| comparison.difference == difference).count()
 }
 
-fn summary(proposed: &[Outage], sent: &[Outage], compared: &[Compared]) -> String {
-    let paged =
-        |outages: &[Outage]| outages.iter().filter(|outage| outage.paged_at().is_some()).count();
-    let of = |difference| count(compared, difference);
-    let outages = if paged(proposed) == 1 { "outage" } else { "outages" };
+fn summarise(proposed: &[Outage], actual: &[Outage], comparisons: &[OutageComparison]) -> String {
+    let count_notified =
+        |outages: &[Outage]| outages.iter().filter(|outage| outage.first_notified_at().is_some()).count();
+    let total = |difference| count_differences(comparisons, difference);
+    let outages = if count_notified(proposed) == 1 { "outage" } else { "outages" };
     format!(
         "This policy would notify people of {} {outages}, and they were notified of {}: \
          {} the same, {} saved, {} new, {} missed.",
-        paged(proposed),
-        paged(sent),
-        of(Difference::Same),
-        of(Difference::Saved),
-        of(Difference::New),
-        of(Difference::Missed),
+        count_notified(proposed),
+        count_notified(actual),
+        total(Difference::Same),
+        total(Difference::Saved),
+        total(Difference::New),
+        total(Difference::Missed),
     )
 }

@@ -9,7 +9,7 @@ use std::collections::BTreeSet;
 
 /// Statistics about the stored results that a backtest read.
 #[derive(Debug, Clone, Copy, Default, PartialEq, Eq, Serialize, Deserialize)]
-pub struct Read {
+pub struct InputStats {
     /// Total number of results, including confirmation checks.
     pub results: u64,
     /// Number of results from confirmation checks.
@@ -20,67 +20,68 @@ pub struct Read {
     /// Number of results excluded because their time is unknown.
     pub undated: u64,
     /// When the first result arrived.
-    pub first_at: Option<Timestamp>,
+    #[serde(rename = "first_at")]
+pub first_result_at: Option<Timestamp>,
 }
 
 /// Returns human-readable caveats about the backtest, most important first.
-pub fn unknowable(
+pub fn list_caveats(
     history: &History,
-    read: &Read,
+    stats: &InputStats,
     proposed: &MonitorSpec,
     from: Timestamp,
 ) -> Vec<String> {
-    let mut said = Vec::new();
-    match read.first_at {
+    let mut caveats = Vec::new();
+    match stats.first_result_at {
         None => {
-            said.push("No results are stored for this time, so nobody would be notified.".into());
+            caveats.push("No results are stored for this time, so nobody would be notified.".into());
         }
-        Some(first) if first > from.saturating_add(first_within(proposed)) => {
-            said.push("The first stored result is later than the time that you asked for.".into());
+        Some(first) if first > from.saturating_add(max_first_result_delay(proposed)) => {
+            caveats.push("The first stored result is later than the time that you asked for.".into());
         }
         Some(_) => {}
     }
 
-    let unseen = unseen_regions(history, proposed);
-    if !unseen.is_empty() {
-        said.push(format!(
+    let missing_regions = regions_without_results(history, proposed);
+    if !missing_regions.is_empty() {
+        caveats.push(format!(
             "No result is stored from {}. Such a region has no data, and counts for the quorum.",
-            unseen.join(", ")
+            missing_regions.join(", ")
         ));
     }
 
-    said.push(match read.confirmations {
+    caveats.push(match stats.confirmations {
         0 => "No confirmation checks were made. They might have detected outages sooner.".into(),
         checks => format!(
             "{checks} results are from confirmation checks of that time. This policy might have \
              started others."
         ),
     });
-    said.push("Silences, maintenance windows, dependencies and groups are ignored.".into());
-    said.push(
+    caveats.push("Silences, maintenance windows, dependencies and groups are ignored.".into());
+    caveats.push(
         "Outages of the control plane are not stored. Agents look offline during them.".into(),
     );
-    if read.undated > 0 {
-        said.push(format!("{} results without a known time are left out.", read.undated));
+    if stats.undated > 0 {
+        caveats.push(format!("{} results without a known time are left out.", stats.undated));
     }
-    said
+    caveats
 }
 
 /// Returns the longest expected wait for a healthy monitor's first result.
-fn first_within(spec: &MonitorSpec) -> TimeDelta {
+fn max_first_result_delay(spec: &MonitorSpec) -> TimeDelta {
     TimeDelta::from_std(spec.interval.0).saturating_mul(2)
 }
 
 /// Returns the regions listed in `spec` that have no stored results.
-fn unseen_regions(history: &History, spec: &MonitorSpec) -> Vec<String> {
-    let seen: BTreeSet<_> = history
+fn regions_without_results(history: &History, spec: &MonitorSpec) -> Vec<String> {
+    let reporting_regions: BTreeSet<_> = history
         .arrivals
         .iter()
-        .filter(|arrival| matches!(arrival.step, SlotReport::Check(_)))
+        .filter(|arrival| matches!(arrival.report, SlotReport::Check(_)))
         .map(|arrival| arrival.region_id)
         .collect();
-    let is_seen = |name: &String| {
-        history.regions.iter().any(|place| place.name == *name && seen.contains(&place.id))
+    let has_results = |name: &String| {
+        history.regions.iter().any(|region| region.name == *name && reporting_regions.contains(&region.id))
     };
-    spec.regions.iter().filter(|name| *name != "*" && !is_seen(name)).cloned().collect()
+    spec.regions.iter().filter(|name| *name != "*" && !has_results(name)).cloned().collect()
 }

@@ -41,9 +41,9 @@ pub fn client_address(peer: IpAddr, headers: &ProxyHeaders, trusted: &[Cidr]) ->
     }
 
     let chains =
-        [header::forwarded(&headers.forwarded), header::x_forwarded_for(&headers.x_forwarded_for)];
+        [header::parse_forwarded(&headers.forwarded), header::parse_x_forwarded_for(&headers.x_forwarded_for)];
     let mut clients =
-        chains.iter().filter(|hops| !hops.is_empty()).map(|hops| client(hops, is_trusted));
+        chains.iter().filter(|hops| !hops.is_empty()).map(|hops| find_client(hops, is_trusted));
     let first = clients.next().flatten();
     match first {
         Some(client) if clients.all(|other| other == first) => client,
@@ -51,7 +51,7 @@ pub fn client_address(peer: IpAddr, headers: &ProxyHeaders, trusted: &[Cidr]) ->
     }
 }
 
-fn client(hops: &[Hop], is_trusted: impl Fn(IpAddr) -> bool) -> Option<IpAddr> {
+fn find_client(hops: &[Hop], is_trusted: impl Fn(IpAddr) -> bool) -> Option<IpAddr> {
     let mut farthest = None;
     for hop in hops.iter().rev() {
         let address = (*hop)?;
@@ -74,7 +74,7 @@ mod tests {
     }
 
     /// Resolves the client address for a request from `peer`, trusting 10.0.0.0/8 and fd00::/8.
-    fn seen(peer: &str, forwarded: &[&str], x_forwarded_for: &[&str]) -> String {
+    fn resolve_client(peer: &str, forwarded: &[&str], x_forwarded_for: &[&str]) -> String {
         let headers =
             ProxyHeaders { forwarded: lines(forwarded), x_forwarded_for: lines(x_forwarded_for) };
         let trusted = ["10.0.0.0/8", "FD00::/8"].map(|text| text.parse().expect("a network"));
@@ -82,7 +82,7 @@ mod tests {
     }
 
     #[test]
-    fn the_right_most_untrusted_address_is_the_client() {
+    fn uses_rightmost_untrusted_address() {
         for (line, client) in [
             ("192.0.2.1", "192.0.2.1"),
             ("203.0.113.9, 192.0.2.1", "192.0.2.1"),
@@ -91,35 +91,35 @@ mod tests {
             ("10.0.0.3, 10.0.0.2", "10.0.0.3"),
             ("2001:db8::1, fd00::2", "2001:db8::1"),
         ] {
-            assert_eq!(seen(PROXY, &[], &[line]), client, "{line}");
+            assert_eq!(resolve_client(PROXY, &[], &[line]), client, "{line}");
         }
-        assert_eq!(seen(PROXY, &[], &["203.0.113.9", "192.0.2.1, 10.0.0.2"]), "192.0.2.1");
-        assert_eq!(seen(PROXY, &["for=203.0.113.9", "for=192.0.2.1"], &[]), "192.0.2.1");
-        assert_eq!(seen("::ffff:10.0.0.1", &[], &["::ffff:192.0.2.1"]), "192.0.2.1");
+        assert_eq!(resolve_client(PROXY, &[], &["203.0.113.9", "192.0.2.1, 10.0.0.2"]), "192.0.2.1");
+        assert_eq!(resolve_client(PROXY, &["for=203.0.113.9", "for=192.0.2.1"], &[]), "192.0.2.1");
+        assert_eq!(resolve_client("::ffff:10.0.0.1", &[], &["::ffff:192.0.2.1"]), "192.0.2.1");
     }
 
     #[test]
-    fn without_a_readable_header_the_client_is_the_peer() {
-        assert_eq!(seen(PROXY, &[], &[]), PROXY);
+    fn missing_or_malformed_header_falls_back_to_peer() {
+        assert_eq!(resolve_client(PROXY, &[], &[]), PROXY);
         for line in ["", ",", "unknown", "192.0.2.1, unknown", "192.0.2.1, _x, 10.0.0.2"] {
-            assert_eq!(seen(PROXY, &[], &[line]), PROXY, "{line}");
+            assert_eq!(resolve_client(PROXY, &[], &[line]), PROXY, "{line}");
         }
         for line in ["for=unknown", "for=192.0.2.1, for=_hidden", "for=192.0.2.1, proto=https"] {
-            assert_eq!(seen(PROXY, &[line], &[]), PROXY, "{line}");
+            assert_eq!(resolve_client(PROXY, &[line], &[]), PROXY, "{line}");
         }
     }
 
     #[test]
-    fn the_headers_of_an_untrusted_peer_are_ignored() {
+    fn ignores_headers_from_untrusted_peer() {
         let peer = "198.51.100.7";
-        assert_eq!(seen(peer, &["for=192.0.2.1"], &["192.0.2.1"]), peer);
-        assert_eq!(seen(peer, &[], &["10.0.0.1"]), peer);
+        assert_eq!(resolve_client(peer, &["for=192.0.2.1"], &["192.0.2.1"]), peer);
+        assert_eq!(resolve_client(peer, &[], &["10.0.0.1"]), peer);
     }
 
     #[test]
-    fn a_client_cannot_choose_its_address_by_the_other_header() {
-        assert_eq!(seen(PROXY, &["for=203.0.113.9"], &["192.0.2.1"]), PROXY);
-        assert_eq!(seen(PROXY, &["for=unknown"], &["192.0.2.1"]), PROXY);
-        assert_eq!(seen(PROXY, &["for=192.0.2.1"], &["192.0.2.1, 10.0.0.2"]), "192.0.2.1");
+    fn conflicting_headers_fall_back_to_peer() {
+        assert_eq!(resolve_client(PROXY, &["for=203.0.113.9"], &["192.0.2.1"]), PROXY);
+        assert_eq!(resolve_client(PROXY, &["for=unknown"], &["192.0.2.1"]), PROXY);
+        assert_eq!(resolve_client(PROXY, &["for=192.0.2.1"], &["192.0.2.1, 10.0.0.2"]), "192.0.2.1");
     }
 }

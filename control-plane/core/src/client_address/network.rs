@@ -33,7 +33,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn a_client_has_one_ipv4_address_or_one_ipv6_network() {
+    fn keeps_ipv4_address_and_truncates_ipv6_to_prefix() {
         for (address, network) in [
             ("192.0.2.1", "192.0.2.1"),
             ("::ffff:192.0.2.1", "192.0.2.1"),

@@ -7,7 +7,7 @@
 //! | Has never been able to check the target | No |
 //! | Has only revoked agents | No |
 
-use super::TOKEN_SERVER;
+use super::TOKEN_SERVER_REASON;
 use super::is_inconclusive;
 use crate::time::Timestamp;
 use crate::words::words;
@@ -15,16 +15,16 @@ use hyperverge_protocol::outcome::Outcome;
 
 /// The reason why a region is excluded from the quorum.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
-pub enum NoVote {
+pub enum VoteExclusion {
     NeverAble,
     Revoked,
 }
 
-words!(NoVote, "reason for no vote", NeverAble = "never_able", Revoked = "revoked");
+words!(VoteExclusion, "reason for no vote", NeverAble = "never_able", Revoked = "revoked");
 
-impl NoVote {
+impl VoteExclusion {
     /// Returns a human-readable explanation.
-    pub fn sentence(self) -> &'static str {
+    pub fn description(self) -> &'static str {
         match self {
             Self::NeverAble => "It has never been able to check this target.",
             Self::Revoked => "All its agents are revoked.",
@@ -34,7 +34,7 @@ impl NoVote {
 
 /// Evidence of whether a region is able to check a monitor's current target.
 #[derive(Debug, Clone, Copy, Default, PartialEq, Eq)]
-pub struct Ability {
+pub struct VoteEligibility {
     /// Start time of the region's first conclusive check of the target, whether it passed or
     /// failed.
     pub able_at: Option<Timestamp>,
@@ -46,27 +46,27 @@ pub struct Ability {
 }
 
 /// Returns the reason why each region is excluded from the quorum, or `None` for regions that vote.
-pub fn without_vote(regions: &[Ability]) -> Vec<Option<NoVote>> {
+pub fn vote_exclusions(regions: &[VoteEligibility]) -> Vec<Option<VoteExclusion>> {
     let first_check = regions.iter().filter_map(|region| region.able_at).min();
-    let decide = |region: &Ability| {
-        let began_with_others =
+    let exclusion_for = |region: &VoteEligibility| {
+        let is_initial_region =
             region.assigned_at.is_some_and(|at| first_check.is_none_or(|first| at <= first));
-        let votes = region.able_at.is_some() || (began_with_others && !region.has_refused);
+        let has_vote = region.able_at.is_some() || (is_initial_region && !region.has_refused);
         match region.is_revoked {
-            true => Some(NoVote::Revoked),
-            false => (!votes).then_some(NoVote::NeverAble),
+            true => Some(VoteExclusion::Revoked),
+            false => (!has_vote).then_some(VoteExclusion::NeverAble),
         }
     };
-    regions.iter().map(decide).collect()
+    regions.iter().map(exclusion_for).collect()
 }
 
 /// Infers from a result whether the region can check the target.
 ///
 /// Returns `Some(false)` if the agent rejected the check, and `None` if the agent had a transient
 /// problem.
-pub fn shows_ability(outcome: Outcome, reason: Option<&str>) -> Option<bool> {
+pub fn can_check_target(outcome: Outcome, reason: Option<&str>) -> Option<bool> {
     match (outcome, reason) {
-        (_, Some("agent_fault" | "policy_rate" | TOKEN_SERVER)) => None,
+        (_, Some("agent_fault" | "policy_rate" | TOKEN_SERVER_REASON)) => None,
         (Outcome::Policy | Outcome::Unsupported, _) => Some(false),
         (_, reason) => Some(!reason.is_some_and(is_inconclusive)),
     }

@@ -8,7 +8,7 @@ use serde::{Deserialize, Serialize};
 
 /// Identifies one check within a confirmation round.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize)]
-pub struct ConfirmationMark {
+pub struct ConfirmationCheckId {
     pub id: ConfirmationId,
     /// Position of the check in the round, starting at 1.
     pub index: u32,
@@ -16,52 +16,54 @@ pub struct ConfirmationMark {
 
 /// A sliding window that deduplicates the checks of one confirmation round.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize)]
-pub struct ConfirmationMarks {
+pub struct ConfirmationDedup {
     pub id: ConfirmationId,
     /// The highest index that was counted.
-    pub index: u32,
+    #[serde(rename = "index")]
+pub highest_index: u32,
     /// Bit `k` is set if check `highest_index - k` was counted. Checks that fall outside the window
     /// are assumed to have been counted.
-    pub below: u64,
+    #[serde(rename = "below")]
+pub bitmap: u64,
 }
 
-impl ConfirmationMarks {
-    fn one(mark: ConfirmationMark) -> Self {
-        Self { id: mark.id, index: mark.index, below: 1 }
+impl ConfirmationDedup {
+    fn new(check: ConfirmationCheckId) -> Self {
+        Self { id: check.id, highest_index: check.index, bitmap: 1 }
     }
 
     /// Returns `true` if `check` has already been counted.
-    pub(super) fn holds(self, mark: ConfirmationMark) -> bool {
-        let below = self.index.checked_sub(mark.index).filter(|_| self.id == mark.id);
-        below.is_some_and(|below| self.below.checked_shr(below).is_none_or(|bits| bits & 1 == 1))
+    pub(super) fn contains(self, check: ConfirmationCheckId) -> bool {
+        let offset = self.highest_index.checked_sub(check.index).filter(|_| self.id == check.id);
+        offset.is_some_and(|offset| self.bitmap.checked_shr(offset).is_none_or(|bits| bits & 1 == 1))
     }
 
-    fn with(self, mark: ConfirmationMark) -> Self {
-        match mark.index.checked_sub(self.index) {
-            Some(more) => {
-                let below = self.below.checked_shl(more).unwrap_or(0) | 1;
-                Self { index: mark.index, below, ..self }
+    fn with_check(self, check: ConfirmationCheckId) -> Self {
+        match check.index.checked_sub(self.highest_index) {
+            Some(shift) => {
+                let bitmap = self.bitmap.checked_shl(shift).unwrap_or(0) | 1;
+                Self { highest_index: check.index, bitmap, ..self }
             }
             None => {
-                let bit = 1u64.checked_shl(self.index - mark.index).unwrap_or(0);
-                Self { below: self.below | bit, ..self }
+                let bit = 1u64.checked_shl(self.highest_index - check.index).unwrap_or(0);
+                Self { bitmap: self.bitmap | bit, ..self }
             }
         }
     }
 
     /// Records the latest counted check. A check from a different round resets the window.
-    pub(super) fn newest(known: Option<Self>, mark: Option<ConfirmationMark>) -> Option<Self> {
-        let Some(mark) = mark else { return known };
-        let same = known.filter(|known| known.id == mark.id);
-        Some(same.map_or_else(|| Self::one(mark), |known| known.with(mark)))
+    pub(super) fn record_latest(window: Option<Self>, check: Option<ConfirmationCheckId>) -> Option<Self> {
+        let Some(check) = check else { return window };
+        let same_round = window.filter(|window| window.id == check.id);
+        Some(same_round.map_or_else(|| Self::new(check), |window| window.with_check(check)))
     }
 
     /// Records a check that arrived out of order. Checks from an older round are ignored.
-    pub(super) fn overtaken(known: Option<Self>, mark: Option<ConfirmationMark>) -> Option<Self> {
-        let Some(mark) = mark else { return known };
-        Some(known.map_or_else(
-            || Self::one(mark),
-            |known| if known.id == mark.id { known.with(mark) } else { known },
+    pub(super) fn record_late(window: Option<Self>, check: Option<ConfirmationCheckId>) -> Option<Self> {
+        let Some(check) = check else { return window };
+        Some(window.map_or_else(
+            || Self::new(check),
+            |window| if window.id == check.id { window.with_check(check) } else { window },
         ))
     }
 }
@@ -73,28 +75,28 @@ mod tests {
 
     proptest! {
         #[test]
-        fn each_check_is_counted_once_in_any_order(indices in prop::collection::vec(1u32..60, 0..90)) {
+        fn deduplicates_checks_in_any_order(indices in prop::collection::vec(1u32..60, 0..90)) {
             let id = ConfirmationId::from_u128(1);
-            let mut marks: Option<ConfirmationMarks> = None;
+            let mut window: Option<ConfirmationDedup> = None;
             let mut counted = std::collections::BTreeSet::new();
             for index in indices {
-                let mark = ConfirmationMark { id, index };
+                let check = ConfirmationCheckId { id, index };
                 prop_assert_eq!(
-                    marks.is_some_and(|marks| marks.holds(mark)),
+                    window.is_some_and(|window| window.contains(check)),
                     !counted.insert(index)
                 );
-                marks = ConfirmationMarks::newest(marks, Some(mark));
+                window = ConfirmationDedup::record_latest(window, Some(check));
             }
-            let other = ConfirmationMark { id: ConfirmationId::from_u128(2), index: 1 };
-            prop_assert!(!marks.is_some_and(|marks| marks.holds(other)));
+            let other = ConfirmationCheckId { id: ConfirmationId::from_u128(2), index: 1 };
+            prop_assert!(!window.is_some_and(|window| window.contains(other)));
         }
     }
 
     #[test]
-    fn what_lies_far_below_counts_as_counted() {
+    fn checks_outside_window_are_treated_as_duplicates() {
         let id = ConfirmationId::from_u128(1);
-        let marks = ConfirmationMarks::newest(None, Some(ConfirmationMark { id, index: 100 }));
-        let holds = |index| marks.is_some_and(|marks| marks.holds(ConfirmationMark { id, index }));
-        assert_eq!([36, 37, 99, 100].map(holds), [true, false, false, true]);
+        let window = ConfirmationDedup::record_latest(None, Some(ConfirmationCheckId { id, index: 100 }));
+        let contains = |index| window.is_some_and(|window| window.contains(ConfirmationCheckId { id, index }));
+        assert_eq!([36, 37, 99, 100].map(contains), [true, false, false, true]);
     }
 }

@@ -22,17 +22,17 @@ use crate::time::TimeDelta;
 use crate::words::words;
 use hyperverge_protocol::monitor::MonitorSpec;
 
-pub use ballot::{Ability, NoVote, shows_ability, without_vote};
-pub use marks::{ConfirmationMark, ConfirmationMarks};
+pub use ballot::{VoteEligibility, VoteExclusion, can_check_target, vote_exclusions};
+pub use marks::{ConfirmationCheckId, ConfirmationDedup};
 pub use streak::{
-    CheckReport, HISTORY_AFTER_MS, Newest, SlotReport, StateRow, StreakCounter, TOKEN_SERVER,
-    Taken, is_inconclusive,
+    CheckReport, MAX_REPORT_AGE, LatestCheck, SlotReport, StateRow, StreakCounter, TOKEN_SERVER_REASON,
+    ReportDisposition, is_inconclusive,
 };
 pub use verdict::{Evaluation, TOO_FEW_REGIONS, evaluate, evaluate_votes};
-pub(crate) use view::BEHIND_MS;
+pub(crate) use view::MAX_REPORTING_LAG;
 pub use view::{
-    DISTRUSTED, FAILURE_RATE, LastObservation, MonitorRegion, RegionAssignment, RegionRate,
-    RegionView, SILENT, last_observation, view,
+    DISTRUSTED, FAILURE_RATE, LastObservation, MonitorRegion, RegionAssignment, RegionFailureRate,
+    RegionView, AGENT_OFFLINE, last_observation, view,
 };
 
 /// The state of one monitor in one region.
@@ -76,7 +76,7 @@ words!(
 
 impl Verdict {
     /// Ranks the verdict by severity, where 0 means that there is no known failure.
-    pub fn gravity(self) -> u8 {
+    pub fn severity_rank(self) -> u8 {
         match self {
             Self::Up | Self::Unknown => 0,
             Self::Degraded => 1,
@@ -112,16 +112,17 @@ pub struct Thresholds {
     /// Number of consecutive successes required to recover. At least 1.
     pub recover_after: u32,
     /// Age after which an observation no longer reflects the current state.
-    pub stale_after_ms: TimeDelta,
+    #[serde(rename = "stale_after_ms")]
+pub stale_after: TimeDelta,
 }
 
 impl Thresholds {
     /// Reads the thresholds from a monitor spec.
-    pub fn of(spec: &MonitorSpec) -> Self {
+    pub fn from_spec(spec: &MonitorSpec) -> Self {
         Self {
             fail_after: spec.policy.fail_after.max(1),
             recover_after: spec.policy.recover_after.max(1),
-            stale_after_ms: TimeDelta::from_std(spec.stale_after().0),
+            stale_after: TimeDelta::from_std(spec.stale_after().0),
         }
     }
 }

@@ -16,17 +16,17 @@
 //! confirmation check runs while a scheduled check hangs. See [`StreakCounter::record`] for how a
 //! late report is added to the right streak.
 
-use super::{ConfirmationMark, ConfirmationMarks, DISTRUSTED, RegionState, Thresholds};
+use super::{ConfirmationCheckId, ConfirmationDedup, DISTRUSTED, RegionState, Thresholds};
 use crate::time::{TimeDelta, Timestamp};
 use hyperverge_protocol::failure::FailureDetails;
 use hyperverge_protocol::outcome::Outcome;
 use serde::{Deserialize, Serialize};
 
 /// Reports older than this never change a region's state.
-pub const HISTORY_AFTER_MS: TimeDelta = TimeDelta::from_mins(10);
+pub const MAX_REPORT_AGE: TimeDelta = TimeDelta::from_mins(10);
 /// Upper bound on an agent's clock error. An observation further in the future than this means that
 /// the clock has moved backwards.
-const AHEAD_MS: TimeDelta = TimeDelta::from_secs(10);
+const MAX_CLOCK_SKEW: TimeDelta = TimeDelta::from_secs(10);
 
 /// The stored state of a region that is not steadily up.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
@@ -37,16 +37,20 @@ pub struct StateRow {
     pub since: Option<Timestamp>,
     pub failures: u32,
     pub successes: u32,
-    pub streak_began: Option<Timestamp>,
-    pub newest_slot: i64,
+    #[serde(rename = "streak_began")]
+pub streak_started_at: Option<Timestamp>,
+    #[serde(rename = "newest_slot")]
+pub latest_slot: i64,
     /// Start time of the latest counted check, even if it was inconclusive.
-    pub newest_at: Option<Timestamp>,
+    #[serde(rename = "newest_at")]
+pub latest_check_at: Option<Timestamp>,
     /// Start time of the latest check that broke a streak, such as a success after failures. Checks
     /// that started earlier can no longer join a streak.
-    pub broken_at: Option<Timestamp>,
+    #[serde(rename = "broken_at")]
+pub streak_broken_at: Option<Timestamp>,
     /// The checks already counted from the latest confirmation round.
     #[serde(rename = "burst")]
-    pub confirmation: Option<ConfirmationMarks>,
+    pub confirmation: Option<ConfirmationDedup>,
     /// Start time of the latest conclusive check.
     pub observed_at: Option<Timestamp>,
     pub reason: Option<String>,
@@ -60,18 +64,18 @@ impl StateRow {
     /// Resets the state when a distrusted agent regains trust, so that the next check decides it.
     /// Only the fields that order reports are kept.
     #[must_use]
-    pub fn without_votes(self) -> Self {
-        Self { reason: Some(DISTRUSTED.to_owned()), broken_at: self.newest_at, ..self.unknown() }
+    pub fn reset_after_distrust(self) -> Self {
+        Self { reason: Some(DISTRUSTED.to_owned()), streak_broken_at: self.latest_check_at, ..self.reset_to_unknown() }
     }
 
     /// Resets the state to unknown, keeping the fields that order reports.
-    fn unknown(self) -> Self {
+    fn reset_to_unknown(self) -> Self {
         Self {
             state: RegionState::Unknown,
             since: None,
             failures: 0,
             successes: 0,
-            streak_began: None,
+            streak_started_at: None,
             observed_at: None,
             reason: None,
             message: None,
@@ -82,16 +86,16 @@ impl StateRow {
 
     /// Ends the current streak.
     fn break_streak(&mut self) {
-        (self.failures, self.successes, self.streak_began) = (0, 0, None);
-        self.broken_at = self.newest_at;
+        (self.failures, self.successes, self.streak_started_at) = (0, 0, None);
+        self.streak_broken_at = self.latest_check_at;
     }
 
     /// Returns the state that the current failure streak leads to, or `None` if there are no
     /// failures.
-    fn counts(&self) -> Option<RegionState> {
-        let no_vote = self.reason.as_deref().is_some_and(is_inconclusive);
-        let leads_to = if no_vote { RegionState::Unknown } else { RegionState::Down };
-        (self.failures > 0).then_some(leads_to)
+    fn failure_state(&self) -> Option<RegionState> {
+        let inconclusive = self.reason.as_deref().is_some_and(is_inconclusive);
+        let state = if inconclusive { RegionState::Unknown } else { RegionState::Down };
+        (self.failures > 0).then_some(state)
     }
 }
 
@@ -103,7 +107,7 @@ pub struct CheckReport {
     /// The check's position in its confirmation round, or `None` for a scheduled check.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     #[serde(rename = "burst")]
-    pub confirmation: Option<ConfirmationMark>,
+    pub confirmation: Option<ConfirmationCheckId>,
     pub started_at: Timestamp,
     pub outcome: Outcome,
     pub reason: Option<String>,
@@ -136,7 +140,7 @@ impl SlotReport {
     ///
     /// The key includes the start time, because a confirmation check may start between a slot
     /// becoming due and its scheduled check starting.
-    pub fn order(&self) -> (i64, Timestamp) {
+    pub fn sort_key(&self) -> (i64, Timestamp) {
         match self {
             Self::Check(check) => (check.slot, check.started_at),
             Self::Missed { last_slot, .. } => (*last_slot, Timestamp::MIN),
@@ -145,18 +149,18 @@ impl SlotReport {
 
     /// Returns `true` for a successful scheduled check, which can't affect a monitor that is
     /// steadily up.
-    pub fn is_plain(&self) -> bool {
-        self.check().is_some_and(|it| it.outcome == Outcome::Ok && it.confirmation.is_none())
+    pub fn is_routine(&self) -> bool {
+        self.as_check().is_some_and(|check| check.outcome == Outcome::Ok && check.confirmation.is_none())
     }
 
     /// Returns `true` for a scheduled check that is too old to change the region's state.
-    pub fn is_history(&self, now: Timestamp) -> bool {
-        self.check()
-            .is_some_and(|it| it.confirmation.is_none() && now - it.started_at > HISTORY_AFTER_MS)
+    pub fn is_too_old(&self, now: Timestamp) -> bool {
+        self.as_check()
+            .is_some_and(|check| check.confirmation.is_none() && now - check.started_at > MAX_REPORT_AGE)
     }
 
     /// Returns the check, or `None` if this report is about missed slots.
-    pub fn check(&self) -> Option<&CheckReport> {
+    pub fn as_check(&self) -> Option<&CheckReport> {
         match self {
             Self::Check(check) => Some(check),
             Self::Missed { .. } => None,
@@ -166,7 +170,7 @@ impl SlotReport {
 
 /// The latest stored check for a region that has no state row.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize)]
-pub struct Newest {
+pub struct LatestCheck {
     /// The latest slot with a stored scheduled check.
     pub slot: i64,
     /// Start time of the latest check, including confirmation checks.
@@ -175,7 +179,7 @@ pub struct Newest {
 
 impl CheckReport {
     /// Returns the state that a streak of results like this one leads to, or `None` for a success.
-    fn leads_to(&self) -> Option<RegionState> {
+    fn failure_state(&self) -> Option<RegionState> {
         match self.outcome {
             Outcome::Ok | Outcome::Degraded => None,
             Outcome::Fail if !self.reason.as_deref().is_some_and(is_inconclusive) => {
@@ -188,21 +192,21 @@ impl CheckReport {
 
 /// Whether a report counted towards the region's state.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
-pub enum Taken {
+pub enum ReportDisposition {
     Counted,
     /// The report was out of order or too late. It appears in the timeline but doesn't affect the
     /// state.
-    History,
+    HistoryOnly,
 }
 
 /// Reason code for a check that couldn't obtain an access token.
-pub const TOKEN_SERVER: &str = "token_server";
+pub const TOKEN_SERVER_REASON: &str = "token_server";
 
 /// Returns `true` if `reason` describes a problem that is unrelated to the target's health.
 pub fn is_inconclusive(reason: &str) -> bool {
     reason.starts_with("policy")
         || reason.starts_with("unsupported")
-        || matches!(reason, "agent_fault" | TOKEN_SERVER)
+        || matches!(reason, "agent_fault" | TOKEN_SERVER_REASON)
 }
 
 /// Tracks streaks for one monitor, region and revision. Expects reports in [`SlotReport::sort_key`]
@@ -212,7 +216,7 @@ pub struct StreakCounter {
     revision: i64,
     thresholds: Thresholds,
     row: Option<StateRow>,
-    newest: Option<Newest>,
+    latest: Option<LatestCheck>,
 }
 
 impl StreakCounter {
@@ -221,11 +225,11 @@ impl StreakCounter {
         revision: i64,
         thresholds: Thresholds,
         row: Option<StateRow>,
-        newest: Option<Newest>,
+        latest: Option<LatestCheck>,
     ) -> Self {
         // Streaks don't carry over between revisions, because the check itself has changed.
         let row = row.filter(|row| row.revision == revision);
-        Self { revision, thresholds, row, newest }
+        Self { revision, thresholds, row, latest }
     }
 
     /// Returns the state after the reports counted so far.
@@ -245,165 +249,165 @@ impl StreakCounter {
     ///
     /// A failure that arrives out of order can still join the current streak, unless a success
     /// started after it. A late success never overrides checks that started after it.
-    pub fn step(&mut self, step: &SlotReport, now: Timestamp) -> Taken {
-        self.forget_the_future(now);
-        match step {
+    pub fn record(&mut self, report: &SlotReport, now: Timestamp) -> ReportDisposition {
+        self.discard_future_timestamps(now);
+        match report {
             SlotReport::Missed { last_slot, reason } => {
-                if self.newest_slot().is_some_and(|slot| *last_slot <= slot) {
-                    return Taken::History;
+                if self.latest_slot().is_some_and(|slot| *last_slot <= slot) {
+                    return ReportDisposition::HistoryOnly;
                 }
-                self.missed(*last_slot, reason);
+                self.record_missed(*last_slot, reason);
             }
             SlotReport::Check(check) => {
-                if now - check.started_at > HISTORY_AFTER_MS || self.is_known(check) {
-                    return Taken::History;
+                if now - check.started_at > MAX_REPORT_AGE || self.is_duplicate(check) {
+                    return ReportDisposition::HistoryOnly;
                 }
-                let newest_at = match &self.row {
-                    Some(row) => row.newest_at,
-                    None => self.newest.map(|newest| newest.started_at),
+                let latest_check_at = match &self.row {
+                    Some(row) => row.latest_check_at,
+                    None => self.latest.map(|latest| latest.started_at),
                 };
-                match newest_at.filter(|at| check.started_at <= *at) {
-                    Some(newest_at) => return self.count_late_report(check, newest_at),
+                match latest_check_at.filter(|at| check.started_at <= *at) {
+                    Some(latest_check_at) => return self.count_late_report(check, latest_check_at),
                     None => self.count_check(check),
                 }
             }
         }
-        Taken::Counted
+        ReportDisposition::Counted
     }
 
     /// Discards future timestamps left behind when the clock moves backwards. They would cause new
     /// results to be ignored until the clock caught up.
-    fn forget_the_future(&mut self, now: Timestamp) {
-        let ahead = |at: Timestamp| at.saturating_since(now) > AHEAD_MS;
-        self.newest = self.newest.filter(|newest| !ahead(newest.started_at));
-        if let Some(row) = self.row.take_if(|row| row.newest_at.is_some_and(ahead)) {
-            let row = StateRow { newest_at: None, broken_at: None, confirmation: None, ..row };
-            self.row = Some(StateRow { newest_slot: i64::MIN, ..row.unknown() });
+    fn discard_future_timestamps(&mut self, now: Timestamp) {
+        let is_in_future = |at: Timestamp| at.saturating_since(now) > MAX_CLOCK_SKEW;
+        self.latest = self.latest.filter(|latest| !is_in_future(latest.started_at));
+        if let Some(row) = self.row.take_if(|row| row.latest_check_at.is_some_and(is_in_future)) {
+            let row = StateRow { latest_check_at: None, streak_broken_at: None, confirmation: None, ..row };
+            self.row = Some(StateRow { latest_slot: i64::MIN, ..row.reset_to_unknown() });
         }
     }
 
     /// Returns the latest slot that has been counted.
-    pub fn newest_slot(&self) -> Option<i64> {
+    pub fn latest_slot(&self) -> Option<i64> {
         match &self.row {
-            Some(row) => Some(row.newest_slot),
-            None => self.newest.map(|newest| newest.slot),
+            Some(row) => Some(row.latest_slot),
+            None => self.latest.map(|latest| latest.slot),
         }
     }
 
-    fn is_known(&self, check: &CheckReport) -> bool {
+    fn is_duplicate(&self, check: &CheckReport) -> bool {
         match check.confirmation {
-            None => self.newest_slot().is_some_and(|slot| check.slot <= slot),
-            Some(mark) => {
-                let marks = self.row.as_ref().and_then(|row| row.confirmation);
-                marks.is_some_and(|marks| marks.holds(mark))
+            None => self.latest_slot().is_some_and(|slot| check.slot <= slot),
+            Some(check_id) => {
+                let window = self.row.as_ref().and_then(|row| row.confirmation);
+                window.is_some_and(|window| window.contains(check_id))
             }
         }
     }
 
     /// Counts an out-of-order check, which started no later than `latest_check_at`.
-    fn count_late_report(&mut self, check: &CheckReport, newest_at: Timestamp) -> Taken {
-        let slot = self.newest_slot_with(check);
-        let Some(row) = &mut self.row else { return Taken::History };
-        let apart = newest_at - check.started_at > self.thresholds.stale_after_ms;
-        if apart || row.broken_at.is_some_and(|at| check.started_at <= at) {
-            return Taken::History;
+    fn count_late_report(&mut self, check: &CheckReport, latest_check_at: Timestamp) -> ReportDisposition {
+        let slot = self.latest_slot_after(check);
+        let Some(row) = &mut self.row else { return ReportDisposition::HistoryOnly };
+        let is_stale = latest_check_at - check.started_at > self.thresholds.stale_after;
+        if is_stale || row.streak_broken_at.is_some_and(|at| check.started_at <= at) {
+            return ReportDisposition::HistoryOnly;
         }
 
-        let began = row.streak_began;
-        match check.leads_to() {
-            Some(leads_to) if row.counts() == Some(leads_to) => {
+        let streak_start = row.streak_started_at;
+        match check.failure_state() {
+            Some(failure_state) if row.failure_state() == Some(failure_state) => {
                 row.failures = row.failures.saturating_add(1);
-                row.streak_began = began.map(|at| at.min(check.started_at));
-                if row.state == leads_to && row.since == began {
-                    row.since = row.streak_began;
+                row.streak_started_at = streak_start.map(|at| at.min(check.started_at));
+                if row.state == failure_state && row.since == streak_start {
+                    row.since = row.streak_started_at;
                 }
-                move_down(row, leads_to, self.thresholds.fail_after);
+                transition_on_failures(row, failure_state, self.thresholds.fail_after);
             }
             // The late check splits the streak. We don't know how many failures followed it, only
             // that the latest check failed, so restart the count at 1.
             _ => {
-                row.broken_at = Some(check.started_at);
-                if row.failures > 0 && began.is_some_and(|at| at < check.started_at) {
-                    (row.failures, row.streak_began) = (1, Some(newest_at));
+                row.streak_broken_at = Some(check.started_at);
+                if row.failures > 0 && streak_start.is_some_and(|at| at < check.started_at) {
+                    (row.failures, row.streak_started_at) = (1, Some(latest_check_at));
                 }
             }
         }
 
-        row.newest_slot = row.newest_slot.max(slot);
-        row.confirmation = ConfirmationMarks::overtaken(row.confirmation, check.confirmation);
-        Taken::Counted
+        row.latest_slot = row.latest_slot.max(slot);
+        row.confirmation = ConfirmationDedup::record_late(row.confirmation, check.confirmation);
+        ReportDisposition::Counted
     }
 
-    fn missed(&mut self, last_slot: i64, reason: &str) {
+    fn record_missed(&mut self, last_slot: i64, reason: &str) {
         if let Some(row) = &mut self.row {
-            row.newest_slot = last_slot;
+            row.latest_slot = last_slot;
             return;
         }
-        let mut row = self.fresh(last_slot, None);
+        let mut row = self.new_row(last_slot, None);
         row.reason = Some(reason.to_owned());
         self.row = Some(row);
     }
 
     fn count_check(&mut self, check: &CheckReport) {
-        let leads_to = check.leads_to();
+        let failure_state = check.failure_state();
         self.end_stale_streak(check.started_at);
-        let slot = self.newest_slot_with(check);
+        let slot = self.latest_slot_after(check);
 
-        self.row = match (leads_to, self.row.take()) {
+        self.row = match (failure_state, self.row.take()) {
             (None, None) if check.outcome == Outcome::Ok => None,
-            (None, Some(row)) if check.outcome == Outcome::Ok => self.succeeded(row, check),
-            (leads_to, row) => {
-                let row = row.unwrap_or_else(|| self.fresh(slot, Some(check.started_at)));
-                Some(match leads_to {
-                    Some(leads_to) => self.failed(row, check, leads_to),
-                    None => self.degraded(row, check),
+            (None, Some(row)) if check.outcome == Outcome::Ok => self.apply_success(row, check),
+            (failure_state, row) => {
+                let row = row.unwrap_or_else(|| self.new_row(slot, Some(check.started_at)));
+                Some(match failure_state {
+                    Some(failure_state) => self.apply_failure(row, check, failure_state),
+                    None => self.apply_degraded(row, check),
                 })
             }
         };
 
         if let Some(row) = &mut self.row {
-            row.newest_slot = slot;
-            row.newest_at = Some(check.started_at);
-            row.confirmation = ConfirmationMarks::newest(row.confirmation, check.confirmation);
-            if leads_to != Some(RegionState::Unknown) {
+            row.latest_slot = slot;
+            row.latest_check_at = Some(check.started_at);
+            row.confirmation = ConfirmationDedup::record_latest(row.confirmation, check.confirmation);
+            if failure_state != Some(RegionState::Unknown) {
                 row.observed_at = Some(check.started_at);
             }
-            if leads_to.is_none() {
-                row.broken_at = Some(check.started_at);
+            if failure_state.is_none() {
+                row.streak_broken_at = Some(check.started_at);
             }
         }
-        self.newest = Some(Newest { slot, started_at: check.started_at });
+        self.latest = Some(LatestCheck { slot, started_at: check.started_at });
     }
 
     /// Returns the latest slot once `check` has been counted. Confirmation checks don't advance the
     /// slot, because its scheduled check may still arrive.
-    fn newest_slot_with(&self, check: &CheckReport) -> i64 {
+    fn latest_slot_after(&self, check: &CheckReport) -> i64 {
         match check.confirmation {
             None => check.slot,
-            Some(_) => self.newest_slot().unwrap_or(check.slot - 1),
+            Some(_) => self.latest_slot().unwrap_or(check.slot - 1),
         }
     }
 
     /// Creates a row. The initial state is up if the region has a recent check, and unknown
     /// otherwise.
-    fn fresh(&self, slot: i64, started_at: Option<Timestamp>) -> StateRow {
-        let recent = |newest: &Newest| {
-            started_at.is_none_or(|at| at - newest.started_at <= self.thresholds.stale_after_ms)
+    fn new_row(&self, slot: i64, started_at: Option<Timestamp>) -> StateRow {
+        let is_recent = |latest: &LatestCheck| {
+            started_at.is_none_or(|at| at - latest.started_at <= self.thresholds.stale_after)
         };
-        let broken_at = self.newest.map(|newest| newest.started_at);
-        let newest = self.newest.filter(recent);
+        let streak_broken_at = self.latest.map(|latest| latest.started_at);
+        let latest = self.latest.filter(is_recent);
         StateRow {
             revision: self.revision,
-            state: if newest.is_some() { RegionState::Up } else { RegionState::Unknown },
+            state: if latest.is_some() { RegionState::Up } else { RegionState::Unknown },
             since: None,
             failures: 0,
             successes: 0,
-            streak_began: None,
-            newest_slot: slot,
-            newest_at: newest.map(|newest| newest.started_at),
-            broken_at,
+            streak_started_at: None,
+            latest_slot: slot,
+            latest_check_at: latest.map(|latest| latest.started_at),
+            streak_broken_at,
             confirmation: None,
-            observed_at: newest.map(|newest| newest.started_at),
+            observed_at: latest.map(|latest| latest.started_at),
             reason: None,
             message: None,
             failure: None,
@@ -412,7 +416,7 @@ impl StreakCounter {
 
     /// Ends the streak if its latest conclusive check is stale.
     fn end_stale_streak(&mut self, started_at: Timestamp) {
-        let stale_after = self.thresholds.stale_after_ms;
+        let stale_after = self.thresholds.stale_after;
         let Some(row) = &mut self.row else { return };
         let Some(observed_at) = row.observed_at else { return };
         if started_at - observed_at > stale_after {
@@ -424,36 +428,36 @@ impl StreakCounter {
         }
     }
 
-    fn failed(&self, mut row: StateRow, check: &CheckReport, leads_to: RegionState) -> StateRow {
-        if row.counts().is_some_and(|counted| counted != leads_to) {
+    fn apply_failure(&self, mut row: StateRow, check: &CheckReport, failure_state: RegionState) -> StateRow {
+        if row.failure_state().is_some_and(|current| current != failure_state) {
             row.break_streak();
         }
 
         row.successes = 0;
         row.failures = row.failures.saturating_add(1);
         if row.failures == 1 {
-            row.streak_began = Some(check.started_at);
+            row.streak_started_at = Some(check.started_at);
         }
         row.reason.clone_from(&check.reason);
         row.message.clone_from(&check.message);
         row.failure.clone_from(&check.failure);
-        move_down(&mut row, leads_to, self.thresholds.fail_after);
+        transition_on_failures(&mut row, failure_state, self.thresholds.fail_after);
         row
     }
 
-    fn degraded(&self, mut row: StateRow, check: &CheckReport) -> StateRow {
-        let needed = match row.state {
+    fn apply_degraded(&self, mut row: StateRow, check: &CheckReport) -> StateRow {
+        let threshold = match row.state {
             RegionState::Down => Some(self.thresholds.recover_after),
             RegionState::Up => Some(self.thresholds.fail_after),
             // After a gap in the data, a single result decides the state.
             RegionState::Unknown => Some(1),
             RegionState::Degraded => None,
         };
-        if let Some(needed) = needed {
+        if let Some(threshold) = threshold {
             count_success(&mut row, check.started_at);
-            row = move_after(row, needed, RegionState::Degraded);
+            row = transition_on_successes(row, threshold, RegionState::Degraded);
         } else {
-            (row.failures, row.successes, row.streak_began) = (0, 0, None);
+            (row.failures, row.successes, row.streak_started_at) = (0, 0, None);
         }
 
         // Keep the failure reason for as long as the region is down.
@@ -465,23 +469,23 @@ impl StreakCounter {
         row
     }
 
-    fn succeeded(&self, mut row: StateRow, check: &CheckReport) -> Option<StateRow> {
-        let needed = match row.state {
+    fn apply_success(&self, mut row: StateRow, check: &CheckReport) -> Option<StateRow> {
+        let threshold = match row.state {
             // After failures that didn't change the state, keep the row for one more success, so
             // that a missing row always means that the last two checks succeeded.
             RegionState::Up => {
-                let failed = row.failures > 0;
-                (row.failures, row.successes, row.streak_began) = (0, 0, None);
+                let had_failures = row.failures > 0;
+                (row.failures, row.successes, row.streak_started_at) = (0, 0, None);
                 (row.reason, row.message) = (None, None);
                 row.failure = None;
-                return failed.then_some(row);
+                return had_failures.then_some(row);
             }
             RegionState::Unknown => 1,
             RegionState::Down | RegionState::Degraded => self.thresholds.recover_after,
         };
 
         count_success(&mut row, check.started_at);
-        let mut row = move_after(row, needed, RegionState::Up);
+        let mut row = transition_on_successes(row, threshold, RegionState::Up);
         if row.state == RegionState::Up {
             (row.reason, row.message) = (None, None);
             row.failure = None;
@@ -491,10 +495,10 @@ impl StreakCounter {
 }
 
 /// Moves the region to `state` once the failure count reaches `threshold`.
-fn move_down(row: &mut StateRow, state: RegionState, needed: u32) {
-    if row.failures >= needed && row.state != state {
+fn transition_on_failures(row: &mut StateRow, state: RegionState, threshold: u32) {
+    if row.failures >= threshold && row.state != state {
         row.state = state;
-        row.since = row.streak_began;
+        row.since = row.streak_started_at;
     }
 }
 
@@ -502,7 +506,7 @@ fn count_success(row: &mut StateRow, started_at: Timestamp) {
     row.failures = 0;
     row.successes = row.successes.saturating_add(1);
     if row.successes == 1 {
-        row.streak_began = Some(started_at);
+        row.streak_started_at = Some(started_at);
     }
 }
 
@@ -510,11 +514,11 @@ fn count_success(row: &mut StateRow, started_at: Timestamp) {
 ///
 /// A recovered region keeps its row for one more check, because the verdict needs the row's `since`
 /// time.
-fn move_after(mut row: StateRow, needed: u32, state: RegionState) -> StateRow {
-    if row.successes >= needed {
+fn transition_on_successes(mut row: StateRow, threshold: u32, state: RegionState) -> StateRow {
+    if row.successes >= threshold {
         row.state = state;
-        row.since = row.streak_began;
-        (row.successes, row.streak_began) = (0, None);
+        row.since = row.streak_started_at;
+        (row.successes, row.streak_started_at) = (0, None);
     }
     row
 }

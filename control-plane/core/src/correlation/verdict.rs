@@ -21,14 +21,17 @@ pub struct Evaluation {
     /// stored data.
     pub since: Option<Timestamp>,
     /// Number of regions that count towards the quorum.
-    pub seats: u32,
+    #[serde(rename = "seats")]
+pub voting_regions: u32,
     /// Number of regions that must be down for the monitor to be down.
-    pub needed: u32,
+    #[serde(rename = "needed")]
+pub quorum: u32,
     pub down: u32,
     pub degraded: u32,
     pub up: u32,
     /// Number of regions without data.
-    pub silent: u32,
+    #[serde(rename = "silent")]
+pub no_data: u32,
     /// The most common reason among the failing regions.
     pub cause: Option<String>,
     /// The voting regions. Non-voting regions are appended if there are too few voters to reach the
@@ -36,37 +39,42 @@ pub struct Evaluation {
     pub regions: Vec<RegionView>,
     /// Whether the verdict only persists because regions need more successes to recover.
     #[serde(default, skip_serializing_if = "std::ops::Not::not")]
-    pub is_prolonged: bool,
+    #[serde(rename = "is_prolonged")]
+pub is_recovering: bool,
     /// Time of the latest failure in a region that is down. Only set below the quorum.
     #[serde(default, skip_serializing_if = "Option::is_none")]
-    pub failed_at: Option<Timestamp>,
+    #[serde(rename = "failed_at")]
+pub last_failed_at: Option<Timestamp>,
     /// When a degraded region last exceeded `warn.latency`, ignoring regions that have started to
     /// recover. Only set while the verdict is up.
     #[serde(default, skip_serializing_if = "Option::is_none")]
-    pub slow_at: Option<Timestamp>,
+    #[serde(rename = "slow_at")]
+pub last_slow_at: Option<Timestamp>,
     /// Whether failures are intermittent, so that an apparent recovery may be down to chance.
     #[serde(default, skip_serializing_if = "std::ops::Not::not")]
-    pub is_in_doubt: bool,
+    #[serde(rename = "is_in_doubt")]
+pub is_recovery_uncertain: bool,
     /// Percentage of checks that failed, if a failure rate was detected.
     #[serde(default, skip_serializing_if = "Option::is_none")]
-    pub percent: Option<u32>,
+    #[serde(rename = "percent")]
+pub failure_percent: Option<u32>,
 }
 
 impl Evaluation {
     /// Returns `true` if the verdict is caused by an elevated failure rate.
-    pub fn is_rate(&self) -> bool {
-        self.verdict.gravity() > 0 && self.cause.as_deref() == Some(FAILURE_RATE)
+    pub fn is_failure_rate(&self) -> bool {
+        self.verdict.severity_rank() > 0 && self.cause.as_deref() == Some(FAILURE_RATE)
     }
 
     /// Returns `true` if only some of the target's checks or IP addresses are failing.
-    pub fn is_partial(&self) -> bool {
-        let has_cause = self.cause == Some(Reason::SomeAddresses.as_str());
-        self.is_rate() || (self.verdict == Verdict::Degraded && has_cause)
+    pub fn is_partial_failure(&self) -> bool {
+        let some_addresses_fail = self.cause == Some(Reason::SomeAddresses.as_str());
+        self.is_failure_rate() || (self.verdict == Verdict::Degraded && some_addresses_fail)
     }
 
     /// Returns when the first region went down, which is the start of an incident below the quorum.
-    pub fn first_failing(&self) -> Option<Timestamp> {
-        self.of(RegionState::Down).filter_map(|region| region.since).min()
+    pub fn first_down_at(&self) -> Option<Timestamp> {
+        self.regions_in(RegionState::Down).filter_map(|region| region.since).min()
     }
 
     /// Returns `true` if fewer regions than the quorum are slow and none is down.
@@ -74,30 +82,30 @@ impl Evaluation {
     /// A region must have been slow after the others recovered, so that the tail end of a wider
     /// slowdown doesn't count.
     pub fn is_locally_slow(&self) -> bool {
-        self.down == 0 && self.slow_at > self.end_of(Verdict::Degraded)
+        self.down == 0 && self.last_slow_at > self.verdict_ended_at(Verdict::Degraded)
     }
 
     /// Returns the regions that are in `state`.
-    pub fn of(&self, state: RegionState) -> impl Iterator<Item = &RegionView> {
+    pub fn regions_in(&self, state: RegionState) -> impl Iterator<Item = &RegionView> {
         self.regions.iter().filter(move |region| region.state == state)
     }
 
     /// Returns when the `previous` verdict lost its quorum of failing regions, if known.
-    pub fn end_of(&self, before: Verdict) -> Option<Timestamp> {
+    pub fn verdict_ended_at(&self, previous: Verdict) -> Option<Timestamp> {
         use RegionState::{Degraded, Unknown, Up};
-        let states: &[RegionState] = match before {
+        let states: &[RegionState] = match previous {
             Verdict::Down => &[Up, Degraded, Unknown],
             Verdict::Degraded => &[Up, Unknown],
             Verdict::Up | Verdict::Unknown => return None,
         };
-        entered(&self.regions, states, (self.seats + 1).saturating_sub(self.needed))
+        nth_transition_time(&self.regions, states, (self.voting_regions + 1).saturating_sub(self.quorum))
     }
 
     /// Describes the region counts and the quorum in one sentence.
-    pub fn arithmetic(&self) -> String {
+    pub fn describe_votes(&self) -> String {
         format!(
             "{} of {} regions down, {} degraded, {} up, {} with no data; the quorum is {}",
-            self.down, self.seats, self.degraded, self.up, self.silent, self.needed
+            self.down, self.voting_regions, self.degraded, self.up, self.no_data, self.quorum
         )
     }
 }
@@ -107,11 +115,11 @@ pub fn evaluate_votes(
     regions: impl Iterator<Item = (RegionView, bool)>,
     quorum: Quorum,
 ) -> Evaluation {
-    let (voters, others): (Vec<_>, Vec<_>) = regions.partition(|(_, has_vote)| *has_vote);
+    let (voters, non_voters): (Vec<_>, Vec<_>) = regions.partition(|(_, has_vote)| *has_vote);
     let mut evaluation = evaluate(voters.into_iter().map(|(view, _)| view).collect(), quorum);
-    if evaluation.seats < evaluation.needed {
+    if evaluation.voting_regions < evaluation.quorum {
         let without_data = |(view, _)| RegionView { state: RegionState::Unknown, ..view };
-        evaluation.regions.extend(others.into_iter().map(without_data));
+        evaluation.regions.extend(non_voters.into_iter().map(without_data));
     }
     evaluation
 }
@@ -122,18 +130,18 @@ pub fn evaluate(regions: Vec<RegionView>, quorum: Quorum) -> Evaluation {
         let votes = regions.iter().filter(|region| region.state == state).count();
         u32::try_from(votes).unwrap_or(u32::MAX)
     };
-    let seats = u32::try_from(regions.len()).unwrap_or(u32::MAX);
-    let needed = quorum.votes(seats);
+    let voting_regions = u32::try_from(regions.len()).unwrap_or(u32::MAX);
+    let required_votes = quorum.votes(voting_regions);
     let (down, degraded) = (count(RegionState::Down), count(RegionState::Degraded));
-    let (up, silent) = (count(RegionState::Up), count(RegionState::Unknown));
+    let (up, no_data) = (count(RegionState::Up), count(RegionState::Unknown));
 
-    let verdict = if seats < needed {
+    let verdict = if voting_regions < required_votes {
         Verdict::Unknown
-    } else if down >= needed {
+    } else if down >= required_votes {
         Verdict::Down
-    } else if down + degraded >= needed {
+    } else if down + degraded >= required_votes {
         Verdict::Degraded
-    } else if down + silent < needed {
+    } else if down + no_data < required_votes {
         Verdict::Up
     } else {
         Verdict::Unknown
@@ -142,30 +150,30 @@ pub fn evaluate(regions: Vec<RegionView>, quorum: Quorum) -> Evaluation {
     let failing = down + degraded;
     let scope = match failing {
         0 => None,
-        _ if failing < needed => Some(Scope::Local),
+        _ if failing < required_votes => Some(Scope::Local),
         _ if up > 0 => Some(Scope::Regional),
         _ => Some(Scope::Global),
     };
 
-    let since = since(&regions, verdict, seats, needed);
-    let cause = cause(&regions, verdict);
+    let since = verdict_since(&regions, verdict, voting_regions, required_votes);
+    let cause = most_common_cause(&regions, verdict);
     Evaluation {
         verdict,
         scope,
         since,
-        seats,
-        needed,
+        voting_regions,
+        quorum: required_votes,
         down,
         degraded,
         up,
-        silent,
+        no_data,
         cause,
         regions,
-        is_prolonged: false,
-        failed_at: None,
-        slow_at: None,
-        is_in_doubt: false,
-        percent: None,
+        is_recovering: false,
+        last_failed_at: None,
+        last_slow_at: None,
+        is_recovery_uncertain: false,
+        failure_percent: None,
     }
 }
 
@@ -176,32 +184,32 @@ pub fn evaluate(regions: Vec<RegionView>, quorum: Quorum) -> Evaluation {
 /// | down, degraded | The `q`th region to fail |
 /// | up | The region whose recovery left fewer than `q` failing |
 /// | unknown | The region whose missing data made a failing quorum possible |
-fn since(regions: &[RegionView], verdict: Verdict, seats: u32, needed: u32) -> Option<Timestamp> {
+fn verdict_since(regions: &[RegionView], verdict: Verdict, voting_regions: u32, quorum: u32) -> Option<Timestamp> {
     use RegionState::{Degraded, Down, Unknown, Up};
-    let (states, deciding): (&[RegionState], u32) = match verdict {
-        Verdict::Down => (&[Down], needed),
-        Verdict::Degraded => (&[Down, Degraded], needed),
-        Verdict::Up => (&[Up, Degraded], (seats + 1).saturating_sub(needed)),
-        Verdict::Unknown => (&[Down, Unknown], needed),
+    let (states, nth): (&[RegionState], u32) = match verdict {
+        Verdict::Down => (&[Down], quorum),
+        Verdict::Degraded => (&[Down, Degraded], quorum),
+        Verdict::Up => (&[Up, Degraded], (voting_regions + 1).saturating_sub(quorum)),
+        Verdict::Unknown => (&[Down, Unknown], quorum),
     };
-    entered(regions, states, deciding)
+    nth_transition_time(regions, states, nth)
 }
 
 /// Returns when the `nth` region (counting from 1) entered one of `states`.
-fn entered(regions: &[RegionView], states: &[RegionState], deciding: u32) -> Option<Timestamp> {
+fn nth_transition_time(regions: &[RegionView], states: &[RegionState], nth: u32) -> Option<Timestamp> {
     // `None` correctly sorts first, because it means that the transition predates the stored data.
-    let decides = |region: &&RegionView| states.contains(&region.state);
+    let is_in_states = |region: &&RegionView| states.contains(&region.state);
     let mut times: Vec<Option<Timestamp>> =
-        regions.iter().filter(decides).map(|region| region.since).collect();
+        regions.iter().filter(is_in_states).map(|region| region.since).collect();
     times.sort_unstable();
-    times.get(deciding.saturating_sub(1) as usize).copied().flatten()
+    times.get(nth.saturating_sub(1) as usize).copied().flatten()
 }
 
 /// Returns the most common reason among the failing regions.
 ///
 /// A `degraded` verdict prefers the reasons of degraded regions, because too few regions are down
 /// to explain it.
-fn cause(regions: &[RegionView], verdict: Verdict) -> Option<String> {
+fn most_common_cause(regions: &[RegionView], verdict: Verdict) -> Option<String> {
     let states = match verdict {
         Verdict::Degraded => [RegionState::Degraded, RegionState::Down],
         _ => [RegionState::Down, RegionState::Degraded],
@@ -214,9 +222,9 @@ fn cause(regions: &[RegionView], verdict: Verdict) -> Option<String> {
         }
 
         // Break ties alphabetically, so that the result is stable.
-        let most = votes.iter().max_by_key(|(word, votes)| (**votes, std::cmp::Reverse(**word)));
-        if let Some((word, _)) = most {
-            return Some((*word).to_owned());
+        let most_common = votes.iter().max_by_key(|(reason, votes)| (**votes, std::cmp::Reverse(**reason)));
+        if let Some((reason, _)) = most_common {
+            return Some((*reason).to_owned());
         }
     }
     None

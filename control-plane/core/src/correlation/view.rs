@@ -1,7 +1,7 @@
 //! Derives the current state of a monitor in one region.
 
-use super::{NoVote, RegionState, StateRow, is_inconclusive};
-use crate::agreement::Differing;
+use super::{VoteExclusion, RegionState, StateRow, is_inconclusive};
+use crate::agreement::RegionMismatch;
 use crate::assignment::Slots;
 use crate::ids::RegionId;
 use crate::time::{TimeDelta, Timestamp};
@@ -12,7 +12,7 @@ use serde::{Deserialize, Serialize};
 pub const DISTRUSTED: &str = "discredited";
 /// Reason code for a region that is `unknown` because its agent is offline. Also used as the cause
 /// of the incident for that agent or region.
-pub const SILENT: &str = "silent";
+pub const AGENT_OFFLINE: &str = "silent";
 /// Reason code for a region whose checks fail intermittently.
 pub const FAILURE_RATE: &str = "failure_rate";
 
@@ -23,25 +23,30 @@ pub struct MonitorRegion {
     /// The region's ID, or `None` if no region with this name has ever had an agent.
     pub region_id: Option<RegionId>,
     /// The current assignment, if any.
-    pub held: Option<RegionAssignment>,
+    #[serde(rename = "held")]
+pub assignment: Option<RegionAssignment>,
     pub row: Option<StateRow>,
     /// Set if the region observes a different value from other regions.
     #[serde(default, skip_serializing_if = "Option::is_none")]
-    pub differs: Option<Differing>,
+    #[serde(rename = "differs")]
+pub mismatch: Option<RegionMismatch>,
     /// Why the region doesn't count towards the quorum, if it is excluded.
     #[serde(default, skip_serializing_if = "Option::is_none")]
-    pub no_vote: Option<NoVote>,
+    #[serde(rename = "no_vote")]
+pub vote_exclusion: Option<VoteExclusion>,
     #[serde(default, skip_serializing_if = "Option::is_none")]
-    pub rate: Option<RegionRate>,
+    #[serde(rename = "rate")]
+pub failure_rate: Option<RegionFailureRate>,
 }
 
 /// The result of failure rate detection for a region (see `crate::failure_rate`).
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(rename_all = "snake_case")]
-pub enum RegionRate {
+pub enum RegionFailureRate {
     /// Some checks have failed intermittently, but more checks are needed to tell whether this will
     /// continue.
-    InDoubt,
+    #[serde(rename = "in_doubt")]
+Suspected,
     /// The failure rate puts the region in `state`, regardless of its latest results.
     Failing {
         state: RegionState,
@@ -64,7 +69,8 @@ pub struct RegionAssignment {
     pub revision: i64,
     pub first_slot: i64,
     pub slots: Slots,
-    pub predecessor_through: Option<Timestamp>,
+    #[serde(rename = "predecessor_through")]
+pub predecessor_complete_through: Option<Timestamp>,
     /// The time up to which all results have been received.
     pub complete_through: Option<Timestamp>,
     /// Whether the agent's results are ignored because it reports failures for targets that other
@@ -94,7 +100,7 @@ pub struct RegionView {
 impl RegionView {
     /// Downgrades `up` to `unknown`, for a region whose failure rate is
     /// [`RegionFailureRate::Undecided`].
-    pub(crate) fn undecided(self) -> Self {
+    pub(crate) fn into_undecided(self) -> Self {
         match self.state {
             RegionState::Up => {
                 Self { state: RegionState::Unknown, reason: Some("pending".to_owned()), ..self }
@@ -105,28 +111,28 @@ impl RegionView {
 }
 
 /// Returns the state of `region` at `now`.
-pub fn view(seat: &MonitorRegion, stale_after_ms: TimeDelta, now: Timestamp) -> RegionView {
-    let view = with_rate(alone(seat, stale_after_ms, now), seat);
-    let Some(differs) = seat.differs.as_ref().filter(|_| view.state == RegionState::Up) else {
+pub fn view(region: &MonitorRegion, stale_after: TimeDelta, now: Timestamp) -> RegionView {
+    let view = apply_failure_rate(base_view(region, stale_after, now), region);
+    let Some(mismatch) = region.mismatch.as_ref().filter(|_| view.state == RegionState::Up) else {
         return view;
     };
     RegionView {
         state: RegionState::Degraded,
-        since: Some(differs.since),
-        reason: Some(differs.reason.clone()),
-        message: Some(differs.message.clone()),
+        since: Some(mismatch.since),
+        reason: Some(mismatch.reason.clone()),
+        message: Some(mismatch.message.clone()),
         ..view
     }
 }
 
-fn with_rate(view: RegionView, seat: &MonitorRegion) -> RegionView {
-    match (&seat.rate, view.state) {
-        (Some(RegionRate::Ended { at }), RegionState::Up) => {
+fn apply_failure_rate(view: RegionView, region: &MonitorRegion) -> RegionView {
+    match (&region.failure_rate, view.state) {
+        (Some(RegionFailureRate::Ended { at }), RegionState::Up) => {
             RegionView { since: view.since.max(Some(*at)), ..view }
         }
-        (Some(RegionRate::Undecided), _) => view.undecided(),
-        (Some(RegionRate::Failing { state, since, message, .. }), own)
-            if own != RegionState::Unknown =>
+        (Some(RegionFailureRate::Undecided), _) => view.into_undecided(),
+        (Some(RegionFailureRate::Failing { state, since, message, .. }), base_state)
+            if base_state != RegionState::Unknown =>
         {
             let (reason, message) = (Some(FAILURE_RATE.to_owned()), Some(message.clone()));
             RegionView {
@@ -143,43 +149,43 @@ fn with_rate(view: RegionView, seat: &MonitorRegion) -> RegionView {
 }
 
 /// Derives the state from the region's own checks, without comparing it with other regions.
-fn alone(seat: &MonitorRegion, stale_after_ms: TimeDelta, now: Timestamp) -> RegionView {
-    let tells = |state, since, reason: Option<&str>| RegionView {
-        region: seat.region.clone(),
-        region_id: seat.region_id,
+fn base_view(region: &MonitorRegion, stale_after: TimeDelta, now: Timestamp) -> RegionView {
+    let make_view = |state, since, reason: Option<&str>| RegionView {
+        region: region.region.clone(),
+        region_id: region.region_id,
         state,
         since,
         reason: reason.map(str::to_owned),
         message: None,
         failure: None,
     };
-    let unknown = |reason, since| tells(RegionState::Unknown, since, Some(reason));
+    let unknown = |reason, since| make_view(RegionState::Unknown, since, Some(reason));
 
-    let Some(held) = &seat.held else { return unknown("unassigned", None) };
-    if held.distrusted {
+    let Some(assignment) = &region.assignment else { return unknown("unassigned", None) };
+    if assignment.distrusted {
         return unknown(DISTRUSTED, None);
     }
 
-    let row = seat.row.as_ref().filter(|row| row.revision == held.revision);
+    let row = region.row.as_ref().filter(|row| row.revision == assignment.revision);
     // New results are sent ahead of a backlog, and new failures count without waiting for the older
     // results.
-    let fails_now = row.is_some_and(|row| {
-        let is_new = row.observed_at.is_some_and(|at| is_fresh(at, stale_after_ms, now));
-        row.state == RegionState::Down && row.failures > 0 && is_new
+    let is_failing = row.is_some_and(|row| {
+        let is_recent = row.observed_at.is_some_and(|at| is_fresh(at, stale_after, now));
+        row.state == RegionState::Down && row.failures > 0 && is_recent
     });
-    let begun = held.slots.due(held.first_slot);
-    let own = held.complete_through.filter(|through| *through >= begun);
-    match own.or(held.predecessor_through) {
-        _ if fails_now => {}
+    let first_due_at = assignment.slots.due_at(assignment.first_slot);
+    let complete_through = assignment.complete_through.filter(|time| *time >= first_due_at);
+    match complete_through.or(assignment.predecessor_complete_through) {
+        _ if is_failing => {}
         None => return unknown("pending", None),
-        Some(through) if !is_fresh(through, stale_after_ms, now) => {
-            return unknown(SILENT, Some(through.saturating_add(stale_after_ms).min(now)));
+        Some(reported_until) if !is_fresh(reported_until, stale_after, now) => {
+            return unknown(AGENT_OFFLINE, Some(reported_until.saturating_add(stale_after).min(now)));
         }
         Some(_) => {}
     }
 
     let Some(row) = row else {
-        return tells(RegionState::Up, None, None);
+        return make_view(RegionState::Up, None, None);
     };
     let reason = row.reason.as_deref();
     match (row.state, row.observed_at) {
@@ -188,30 +194,30 @@ fn alone(seat: &MonitorRegion, stale_after_ms: TimeDelta, now: Timestamp) -> Reg
             failure: row.failure.clone(),
             ..unknown(reason.unwrap_or("pending"), row.since)
         },
-        (_, Some(at)) if !is_fresh(at, stale_after_ms, now) => {
-            unknown("missed", Some(at.saturating_add(stale_after_ms).min(now)))
+        (_, Some(at)) if !is_fresh(at, stale_after, now) => {
+            unknown("missed", Some(at.saturating_add(stale_after).min(now)))
         }
-        (RegionState::Up, _) => tells(RegionState::Up, row.since, None),
+        (RegionState::Up, _) => make_view(RegionState::Up, row.since, None),
         // Omit the latest reason if it is inconclusive, because it doesn't explain this state.
-        (state, _) if reason.is_some_and(is_inconclusive) => tells(state, row.since, None),
+        (state, _) if reason.is_some_and(is_inconclusive) => make_view(state, row.since, None),
         (state, _) => RegionView {
             message: row.message.clone(),
             failure: row.failure.clone(),
-            ..tells(state, row.since, reason)
+            ..make_view(state, row.since, reason)
         },
     }
 }
 
 /// Returns `true` if an observation made at `at` is not stale. Times far in the future also count
 /// as stale, because they mean that the clock has moved backwards.
-fn is_fresh(at: Timestamp, stale_after_ms: TimeDelta, now: Timestamp) -> bool {
-    (now - at).abs() <= stale_after_ms
+fn is_fresh(at: Timestamp, stale_after: TimeDelta, now: Timestamp) -> bool {
+    (now - at).abs() <= stale_after
 }
 
 /// An agent that lags by more than this is assumed to be sending a backlog.
 ///
 /// Agents seal a batch at least every 10 seconds, and a pending slot can add another 20 seconds.
-pub(crate) const BEHIND_MS: TimeDelta = TimeDelta::from_secs(35);
+pub(crate) const MAX_REPORTING_LAG: TimeDelta = TimeDelta::from_secs(35);
 
 /// An agent's latest observation of a target.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
@@ -219,7 +225,7 @@ pub struct LastObservation {
     /// When the current failure streak started, or `None` if the target is healthy.
     pub failing_since: Option<Timestamp>,
     /// Start of the known run of successful checks, or `None` if the target is failing.
-    pub well_since: Option<Timestamp>,
+    pub healthy_since: Option<Timestamp>,
     pub at: Timestamp,
 }
 
@@ -229,35 +235,35 @@ pub struct LastObservation {
 /// A missing state row implies that the last two slots succeeded, because rows are kept for one
 /// extra success before the region counts as steadily up.
 pub fn last_observation(
-    seat: &MonitorRegion,
-    stale_after_ms: TimeDelta,
+    region: &MonitorRegion,
+    stale_after: TimeDelta,
     now: Timestamp,
 ) -> Option<LastObservation> {
-    let held = seat.held.as_ref()?;
-    let begun = held.slots.due(held.first_slot);
-    let through = held.complete_through.filter(|through| *through >= begun)?;
-    let Some(row) = seat.row.as_ref().filter(|row| row.revision == held.revision) else {
-        let newest = held.slots.due(held.slots.first_after(through) - 1);
+    let assignment = region.assignment.as_ref()?;
+    let first_due_at = assignment.slots.due_at(assignment.first_slot);
+    let complete_through = assignment.complete_through.filter(|complete_through| *complete_through >= first_due_at)?;
+    let Some(row) = region.row.as_ref().filter(|row| row.revision == assignment.revision) else {
+        let latest_due_at = assignment.slots.due_at(assignment.slots.first_after(complete_through) - 1);
         // An agent this far behind is sending a backlog. Results may then arrive out of order, so a
         // missing row doesn't prove that the intervening slots succeeded.
-        if now - through > BEHIND_MS {
+        if now - complete_through > MAX_REPORTING_LAG {
             return None;
         }
-        let before = newest.saturating_sub(held.slots.interval_ms).max(begun);
-        let well = LastObservation { failing_since: None, well_since: Some(before), at: newest };
-        return is_fresh(through, stale_after_ms, now).then_some(well);
+        let previous_due_at = latest_due_at.saturating_sub(assignment.slots.interval_ms).max(first_due_at);
+        let healthy = LastObservation { failing_since: None, healthy_since: Some(previous_due_at), at: latest_due_at };
+        return is_fresh(complete_through, stale_after, now).then_some(healthy);
     };
 
-    let at = row.observed_at.filter(|at| is_fresh(*at, stale_after_ms, now))?;
-    let fails = row.failures > 0;
-    let ours = row.reason.as_deref().is_some_and(is_inconclusive);
-    let began = match row.state {
-        RegionState::Up | RegionState::Degraded if !fails => row.since.max(row.broken_at),
-        _ => row.streak_began,
+    let at = row.observed_at.filter(|at| is_fresh(*at, stale_after, now))?;
+    let is_failing = row.failures > 0;
+    let inconclusive = row.reason.as_deref().is_some_and(is_inconclusive);
+    let streak_start = match row.state {
+        RegionState::Up | RegionState::Degraded if !is_failing => row.since.max(row.streak_broken_at),
+        _ => row.streak_started_at,
     };
-    let since = began.map_or(at, |began| began.min(at));
-    let (failing_since, well_since) = if fails { (Some(since), None) } else { (None, Some(since)) };
-    (!(fails && ours)).then_some(LastObservation { failing_since, well_since, at })
+    let since = streak_start.map_or(at, |start| start.min(at));
+    let (failing_since, healthy_since) = if is_failing { (Some(since), None) } else { (None, Some(since)) };
+    (!(is_failing && inconclusive)).then_some(LastObservation { failing_since, healthy_since, at })
 }
 
 #[cfg(test)]
@@ -267,15 +273,15 @@ mod tests {
 
     const NOW: Timestamp = Timestamp::from_millis(1_000_500);
 
-    fn seat(row: Option<(u32, &str, Timestamp)>) -> MonitorRegion {
+    fn test_region(row: Option<(u32, &str, Timestamp)>) -> MonitorRegion {
         MonitorRegion {
             region: "eu-west".to_owned(),
             region_id: None,
-            held: Some(RegionAssignment {
+            assignment: Some(RegionAssignment {
                 revision: 1,
                 first_slot: 0,
                 slots: Slots { anchor_ms: ts(0), interval_ms: ms(1_000), first_due_ms: None },
-                predecessor_through: None,
+                predecessor_complete_through: None,
                 complete_through: Some(NOW - ms(700)),
                 distrusted: true,
             }),
@@ -285,72 +291,72 @@ mod tests {
                 since: None,
                 failures,
                 successes: 0,
-                streak_began: None,
-                newest_slot: 1,
-                newest_at: None,
-                broken_at: None,
+                streak_started_at: None,
+                latest_slot: 1,
+                latest_check_at: None,
+                streak_broken_at: None,
                 confirmation: None,
                 observed_at: Some(at),
                 reason: Some(reason.to_owned()),
                 message: None,
                 failure: None,
             }),
-            differs: None,
-            no_vote: None,
-            rate: None,
+            mismatch: None,
+            vote_exclusion: None,
+            failure_rate: None,
         }
     }
 
-    fn row_of(seat: &mut MonitorRegion) -> &mut StateRow {
-        seat.row.as_mut().expect("set")
+    fn row_mut(region: &mut MonitorRegion) -> &mut StateRow {
+        region.row.as_mut().expect("set")
     }
 
     #[test]
-    fn only_a_region_that_is_well_is_degraded_by_a_difference() {
-        let differs =
-            Differing { since: ts(7), reason: "body_differs".into(), message: "a".into() };
-        let mut region = seat(None);
-        region.held.as_mut().expect("set").distrusted = false;
-        region.differs = Some(differs);
+    fn mismatch_only_degrades_healthy_region() {
+        let mismatch =
+            RegionMismatch { since: ts(7), reason: "body_differs".into(), message: "a".into() };
+        let mut region = test_region(None);
+        region.assignment.as_mut().expect("set").distrusted = false;
+        region.mismatch = Some(mismatch);
         let degraded = view(&region, ms(5_000), NOW);
         assert_eq!((degraded.state, degraded.since), (RegionState::Degraded, Some(ts(7))));
         assert_eq!(view(&region, ms(600), NOW).state, RegionState::Unknown, "it fell silent");
     }
 
     #[test]
-    fn an_agent_looks_whether_its_vote_counts_or_not() {
-        let well =
-            LastObservation { failing_since: None, well_since: Some(ts(998_000)), at: ts(999_000) };
-        assert_eq!(last_observation(&seat(None), ms(5_000), NOW), Some(well));
+    fn last_observation_includes_distrusted_agents() {
+        let healthy =
+            LastObservation { failing_since: None, healthy_since: Some(ts(998_000)), at: ts(999_000) };
+        assert_eq!(last_observation(&test_region(None), ms(5_000), NOW), Some(healthy));
 
-        let fails = seat(Some((1, "connect_refused", NOW - ms(10))));
+        let failing_region = test_region(Some((1, "connect_refused", NOW - ms(10))));
         let (at, since) = (NOW - ms(10), Some(NOW - ms(10)));
-        let failing = LastObservation { failing_since: since, well_since: None, at };
-        assert_eq!(last_observation(&fails, ms(5_000), NOW), Some(failing));
+        let failing = LastObservation { failing_since: since, healthy_since: None, at };
+        assert_eq!(last_observation(&failing_region, ms(5_000), NOW), Some(failing));
 
         // The healthy period starts at the first success after the outage.
-        let mut back = seat(Some((0, "", at)));
-        let row = row_of(&mut back);
-        (row.state, row.successes, row.streak_began) = (RegionState::Down, 1, since);
-        let well = LastObservation { failing_since: None, well_since: since, at };
-        assert_eq!(last_observation(&back, ms(5_000), NOW), Some(well));
-        let row = row_of(&mut back);
+        let mut recovering = test_region(Some((0, "", at)));
+        let row = row_mut(&mut recovering);
+        (row.state, row.successes, row.streak_started_at) = (RegionState::Down, 1, since);
+        let healthy = LastObservation { failing_since: None, healthy_since: since, at };
+        assert_eq!(last_observation(&recovering, ms(5_000), NOW), Some(healthy));
+        let row = row_mut(&mut recovering);
         (row.state, row.since) = (RegionState::Up, Some(NOW - ms(700)));
-        let well = LastObservation { well_since: Some(NOW - ms(700)), ..well };
-        assert_eq!(last_observation(&back, ms(5_000), NOW), Some(well));
+        let healthy = LastObservation { healthy_since: Some(NOW - ms(700)), ..healthy };
+        assert_eq!(last_observation(&recovering, ms(5_000), NOW), Some(healthy));
 
-        let ours = seat(Some((3, "policy_address", NOW - ms(10))));
+        let inconclusive = test_region(Some((3, "policy_address", NOW - ms(10))));
         assert_eq!(
-            last_observation(&ours, ms(5_000), NOW),
+            last_observation(&inconclusive, ms(5_000), NOW),
             None,
             "it says nothing about the target"
         );
-        let old = seat(Some((3, "connect_refused", NOW - ms(5_001))));
-        assert_eq!(last_observation(&old, ms(5_000), NOW), None);
-        assert_eq!(last_observation(&seat(None), ms(600), NOW), None, "it fell silent");
-        let later = NOW + BEHIND_MS;
+        let stale = test_region(Some((3, "connect_refused", NOW - ms(5_001))));
+        assert_eq!(last_observation(&stale, ms(5_000), NOW), None);
+        assert_eq!(last_observation(&test_region(None), ms(600), NOW), None, "it fell silent");
+        let later = NOW + MAX_REPORTING_LAG;
         assert_eq!(
-            last_observation(&seat(None), ms(90_000), later),
+            last_observation(&test_region(None), ms(90_000), later),
             None,
             "it hands over a backlog"
         );

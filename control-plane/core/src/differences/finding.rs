@@ -3,19 +3,19 @@
 use super::{ComparedMonitor, ComparedRegion, DifferenceKind};
 use crate::correlation::RegionState;
 use crate::latency::Phase;
-use crate::notification::{clean, phrase, seen};
+use crate::notification::{sanitise_line, reason_label, summarise_failure};
 use crate::time::{Micros, TimeDelta, Timestamp};
 use hyperverge_protocol::date;
 use hyperverge_protocol::outcome::Reason;
 
 /// Certificate expiry dates may differ by this much without being reported, because servers that
 /// renew their own certificates do so on different days.
-const OLDER_CERTIFICATE_S: i64 = 7 * 86_400;
+const MAX_CERTIFICATE_EXPIRY_GAP_S: i64 = 7 * 86_400;
 
 /// Number of check intervals, plus a fixed margin, that it takes for every region to confirm a
 /// shared slowdown.
-const NEW_INTERVALS: i64 = 7;
-const NEW_MS: TimeDelta = TimeDelta::from_secs(10);
+const SLOWDOWN_CONFIRM_INTERVALS: i64 = 7;
+const SLOWDOWN_CONFIRM_MARGIN: TimeDelta = TimeDelta::from_secs(10);
 
 /// A single regional difference for one monitor.
 #[derive(Debug, Clone)]
@@ -27,47 +27,47 @@ pub struct Finding<'a> {
     /// The name of the slow phase, or the failure reason.
     pub cause: Option<&'a str>,
     pub since: Timestamp,
-    pub what: String,
+    pub description: String,
     /// The description, extended with details that are specific to this monitor.
     pub detail: String,
-    pub elsewhere: Elsewhere,
-    pub(super) size: Micros,
+    pub other_regions: OtherRegionsStatus,
+    pub(super) magnitude: Micros,
 }
 
 /// The status of the monitor's other regions, ordered from best to worst.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
-pub enum Elsewhere {
+pub enum OtherRegionsStatus {
     NoRegion,
-    Usual,
+    WithinBaseline,
     Up,
     NoData,
     Affected,
 }
 
-impl Elsewhere {
+impl OtherRegionsStatus {
     /// Describes the status in a sentence. Returns an empty string if there are no other regions.
-    pub fn sentence(self) -> &'static str {
+    pub fn description(self) -> &'static str {
         match self {
             Self::NoRegion => "",
-            Self::Usual => "Other regions are as usual.",
+            Self::WithinBaseline => "Other regions are as usual.",
             Self::Up => "Other regions are up.",
             Self::NoData => "Not all other regions have data.",
             Self::Affected => "Another region is slow or failing too.",
         }
     }
 
-    fn of(region: &ComparedRegion) -> Self {
+    fn from_region(region: &ComparedRegion) -> Self {
         match region.state {
             RegionState::Unknown => Self::NoData,
             _ if region.state == RegionState::Down || region.slowdown.is_some() => Self::Affected,
-            _ if region.is_above_band.is_none() => Self::Up,
-            _ => Self::Usual,
+            _ if region.is_above_baseline.is_none() => Self::Up,
+            _ => Self::WithinBaseline,
         }
     }
 }
 
 impl ComparedRegion {
-    fn answers(&self) -> bool {
+    fn is_responding(&self) -> bool {
         matches!(self.state, RegionState::Up | RegionState::Degraded)
     }
 }
@@ -78,84 +78,84 @@ impl ComparedMonitor {
     /// Regions check at different times, so a single slow check is enough shortly after a slowdown
     /// starts in another region.
     pub(super) fn is_slow_everywhere(&self) -> bool {
-        let began =
-            self.regions.iter().filter_map(|it| Some(it.slowdown.as_ref()?.started_at)).max();
-        let is_new = |at: Timestamp| {
-            began.is_some_and(|began| at - began <= NEW_INTERVALS * self.interval_ms + NEW_MS)
+        let latest_start =
+            self.regions.iter().filter_map(|region| Some(region.slowdown.as_ref()?.started_at)).max();
+        let is_near_start = |at: Timestamp| {
+            latest_start.is_some_and(|start| at - start <= SLOWDOWN_CONFIRM_INTERVALS * self.interval + SLOWDOWN_CONFIRM_MARGIN)
         };
-        let is_slow = |it: &ComparedRegion| {
-            it.slowdown.is_some() || (it.is_above_band == Some(true) && is_new(it.checked_at))
+        let is_slow = |region: &ComparedRegion| {
+            region.slowdown.is_some() || (region.is_above_baseline == Some(true) && is_near_start(region.checked_at))
         };
-        let mut answering = self.regions.iter().filter(|it| it.answers());
-        answering.clone().count() > 1 && answering.all(is_slow)
+        let mut responding = self.regions.iter().filter(|region| region.is_responding());
+        responding.clone().count() > 1 && responding.all(is_slow)
     }
 
-    fn finding<'a>(
+    fn new_finding<'a>(
         &'a self,
         region: &'a ComparedRegion,
         kind: DifferenceKind,
-        what: String,
+        description: String,
     ) -> Finding<'a> {
-        let others = self.regions.iter().filter(|it| it.name != region.name);
-        let state = |it: &ComparedRegion| match it.state {
-            RegionState::Degraded if self.is_up_somewhere() => Elsewhere::Affected,
-            _ => Elsewhere::of(it),
+        let others = self.regions.iter().filter(|other| other.name != region.name);
+        let status = |other: &ComparedRegion| match other.state {
+            RegionState::Degraded if self.is_up_in_any_region() => OtherRegionsStatus::Affected,
+            _ => OtherRegionsStatus::from_region(other),
         };
-        let elsewhere = others.map(state).max().unwrap_or(Elsewhere::NoRegion);
-        let (detail, since, region) = (what.clone(), region.since, Some(region));
+        let other_regions = others.map(status).max().unwrap_or(OtherRegionsStatus::NoRegion);
+        let (detail, since, region) = (description.clone(), region.since, Some(region));
         Finding {
             monitor: self,
             region,
             kind,
             cause: None,
             since,
-            what,
+            description,
             detail,
-            elsewhere,
-            size: Micros::ZERO,
+            other_regions,
+            magnitude: Micros::ZERO,
         }
     }
 
-    fn is_up_somewhere(&self) -> bool {
-        self.regions.iter().any(|it| it.state == RegionState::Up)
+    fn is_up_in_any_region(&self) -> bool {
+        self.regions.iter().any(|region| region.state == RegionState::Up)
     }
 }
 
-pub(super) fn findings(monitor: &ComparedMonitor) -> Vec<Finding<'_>> {
+pub(super) fn collect_findings(monitor: &ComparedMonitor) -> Vec<Finding<'_>> {
     let regions = monitor.regions.iter();
-    let failures = regions.clone().filter_map(|region| failure(monitor, region));
-    let certificates = regions.filter_map(|region| old_certificate(monitor, region));
-    failures.chain(slowdowns(monitor)).chain(certificates).collect()
+    let failures = regions.clone().filter_map(|region| find_regional_failure(monitor, region));
+    let certificates = regions.filter_map(|region| find_outdated_certificate(monitor, region));
+    failures.chain(find_slowdowns(monitor)).chain(certificates).collect()
 }
 
-pub(super) fn slowdowns(monitor: &ComparedMonitor) -> Vec<Finding<'_>> {
-    let slow = monitor.regions.iter().filter(|it| it.answers()).filter_map(|region| {
+pub(super) fn find_slowdowns(monitor: &ComparedMonitor) -> Vec<Finding<'_>> {
+    let slow = monitor.regions.iter().filter(|region| region.is_responding()).filter_map(|region| {
         let slowdown = region.slowdown.as_ref()?;
         Some(Finding {
             cause: slowdown.phase.map(Phase::as_str),
             since: slowdown.started_at,
-            size: slowdown.observed,
-            ..monitor.finding(region, DifferenceKind::Slow, slowdown.summary())
+            magnitude: slowdown.observed,
+            ..monitor.new_finding(region, DifferenceKind::Slow, slowdown.summary())
         })
     });
     if !monitor.is_slow_everywhere() {
         return slow.collect();
     }
 
-    let others = monitor.regions.iter().filter(|it| !it.answers());
-    let elsewhere = others.map(Elsewhere::of).max().unwrap_or(Elsewhere::NoRegion);
+    let unresponsive = monitor.regions.iter().filter(|region| !region.is_responding());
+    let other_regions = unresponsive.map(OtherRegionsStatus::from_region).max().unwrap_or(OtherRegionsStatus::NoRegion);
     // A global slowdown starts when the last region becomes slow.
     let last = slow.max_by_key(|finding| finding.since);
-    last.map(|last| Finding { region: None, elsewhere, ..last }).into_iter().collect()
+    last.map(|last| Finding { region: None, other_regions, ..last }).into_iter().collect()
 }
 
 /// Returns a finding if `region` has a failure or warning that another region doesn't share.
-fn failure<'a>(monitor: &'a ComparedMonitor, region: &'a ComparedRegion) -> Option<Finding<'a>> {
+fn find_regional_failure<'a>(monitor: &'a ComparedMonitor, region: &'a ComparedRegion) -> Option<Finding<'a>> {
     let reason = region.reason.as_deref()?;
-    let answering = monitor.regions.iter().filter(|it| it.answers() && it.name != region.name);
+    let responding = monitor.regions.iter().filter(|other| other.is_responding() && other.name != region.name);
     let kind = match region.state {
-        RegionState::Down if answering.clone().count() > 0 => DifferenceKind::Failing,
-        RegionState::Degraded if monitor.is_up_somewhere() => match Reason::parse(reason) {
+        RegionState::Down if responding.clone().count() > 0 => DifferenceKind::Failing,
+        RegionState::Degraded if monitor.is_up_in_any_region() => match Reason::parse(reason) {
             Some(Reason::Latency) if region.slowdown.is_some() => return None,
             Some(Reason::Latency) => DifferenceKind::Slow,
             _ => DifferenceKind::Failing,
@@ -163,34 +163,34 @@ fn failure<'a>(monitor: &'a ComparedMonitor, region: &'a ComparedRegion) -> Opti
         _ => return None,
     };
 
-    let mut detail = clean(&seen(reason, region.message.as_deref(), region.failure.as_deref()));
-    let addresses: Vec<&String> = answering.filter_map(|it| it.address.as_ref()).collect();
-    if let (Some(own), Some(other)) = (&region.address, addresses.first())
-        && !addresses.contains(&own)
+    let mut detail = sanitise_line(&summarise_failure(reason, region.message.as_deref(), region.failure.as_deref()));
+    let addresses: Vec<&String> = responding.filter_map(|other| other.address.as_ref()).collect();
+    if let (Some(address), Some(other_address)) = (&region.address, addresses.first())
+        && !addresses.contains(&address)
     {
-        detail = clean(&format!("{detail} at {own}; another region reaches {other}"));
+        detail = sanitise_line(&format!("{detail} at {address}; another region reaches {other_address}"));
     }
-    Some(Finding { cause: Some(reason), detail, ..monitor.finding(region, kind, phrase(reason)) })
+    Some(Finding { cause: Some(reason), detail, ..monitor.new_finding(region, kind, reason_label(reason)) })
 }
 
 /// Returns a finding if at least half of the regions see a newer certificate than `region`.
-fn old_certificate<'a>(
+fn find_outdated_certificate<'a>(
     monitor: &'a ComparedMonitor,
     region: &'a ComparedRegion,
 ) -> Option<Finding<'a>> {
-    let own = region.certificate.filter(|_| region.answers())?;
-    let all = monitor.regions.iter().filter(|it| it.answers()).filter_map(|it| it.certificate);
+    let certificate = region.certificate.filter(|_| region.is_responding())?;
+    let certificates = monitor.regions.iter().filter(|other| other.is_responding()).filter_map(|other| other.certificate);
     let newer =
-        all.clone().filter(|it| it.expires_s.saturating_sub(own.expires_s) > OLDER_CERTIFICATE_S);
-    let is_common = 2 * newer.clone().count() >= all.count();
-    let other = newer.min_by_key(|it| it.since).filter(|_| is_common)?;
+        certificates.clone().filter(|other| other.expires_s.saturating_sub(certificate.expires_s) > MAX_CERTIFICATE_EXPIRY_GAP_S);
+    let is_widespread = 2 * newer.clone().count() >= certificates.count();
+    let first_newer = newer.min_by_key(|cert| cert.since).filter(|_| is_widespread)?;
 
-    let day =
+    let format_date =
         |seconds: i64| date::utc(seconds.saturating_mul(1_000)).strftime("%Y-%m-%d").to_string();
-    let (own_day, other_day) = (day(own.expires_s), day(other.expires_s));
+    let (expiry_date, newer_expiry_date) = (format_date(certificate.expires_s), format_date(first_newer.expires_s));
     Some(Finding {
-        since: own.since.max(other.since),
-        detail: format!("the certificate expires on {own_day}, elsewhere on {other_day}"),
-        ..monitor.finding(region, DifferenceKind::Certificate, "an older certificate".to_owned())
+        since: certificate.since.max(first_newer.since),
+        detail: format!("the certificate expires on {expiry_date}, elsewhere on {newer_expiry_date}"),
+        ..monitor.new_finding(region, DifferenceKind::Certificate, "an older certificate".to_owned())
     })
 }

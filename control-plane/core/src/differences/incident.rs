@@ -5,14 +5,14 @@
 //! different labels get separate incidents, so that a team isn't notified about, and doesn't
 //! acknowledge, another team's monitors.
 
-use super::finding::{Finding, slowdowns};
-use super::{ComparedMonitor, ComparedRegion, group};
+use super::finding::{Finding, find_slowdowns};
+use super::{ComparedMonitor, ComparedRegion, group_findings};
 use crate::correlation::{Scope, Verdict};
 use crate::incident::{
-    Change, Closing, Condition, Details, EventKind, Failure, Incident, LatencySubject, Notify,
-    Open, follow,
+    Change, Resolution, Condition, Details, EventKind, Failure, Incident, LatencySubject, NotifyPolicy,
+    OpenIncident, reconcile,
 };
-use crate::latency::Ending;
+use crate::latency::SlowdownEndReason;
 use crate::notification::suppression::Suppression;
 use crate::notification::{Labels, has_labels};
 use crate::recovery::{self, Observation, Proof};
@@ -22,9 +22,9 @@ use std::collections::{BTreeMap, BTreeSet};
 /// The cause recorded for latency incidents.
 pub const CAUSE: &str = "unusual_latency";
 /// Maximum time that a notification waits to include the region's other slow monitors.
-const GATHER_MS: TimeDelta = TimeDelta::from_mins(2);
+const MAX_GROUPING_DELAY: TimeDelta = TimeDelta::from_mins(2);
 /// Maximum number of monitors listed in a summary.
-const NAMED: usize = 5;
+const MAX_LISTED_MONITORS: usize = 5;
 const REASON: &str = "a route names the subject `latency`";
 
 /// The state needed to plan an organisation's latency incidents.
@@ -36,8 +36,8 @@ pub struct Input<'a> {
     pub monitors: &'a [ComparedMonitor],
     pub suppressions: &'a [Suppression],
     /// Open incidents, each with the end time and end reason of its region's latest slowdown.
-    pub open: &'a [(Incident, Option<(Timestamp, Ending)>)],
-    pub group_wait_ms: TimeDelta,
+    pub open_incidents: &'a [(Incident, Option<(Timestamp, SlowdownEndReason)>)],
+    pub group_wait: TimeDelta,
 }
 
 /// A change to one subject's incident.
@@ -52,32 +52,32 @@ pub struct SubjectChange<'a> {
 
 /// Returns the changes that open, update and resolve latency incidents.
 pub fn plan<'a>(input: &Input<'a>, now: Timestamp) -> Vec<SubjectChange<'a>> {
-    let (mut reported, lasting) = subjects(input);
+    let (mut findings_by_subject, still_slow) = collect_slow_subjects(input);
     let mut changes = Vec::new();
 
-    for (incident, end) in input.open {
+    for (incident, end) in input.open_incidents {
         let id = incident.subject_id.clone();
-        let condition = match reported.remove(&id) {
-            Some(findings) => failure(&findings).into(),
-            None if lasting.contains(&id) => Condition::Unseen,
-            None => over(incident, *end, input.selectors, now),
+        let condition = match findings_by_subject.remove(&id) {
+            Some(findings) => build_failure(&findings).into(),
+            None if still_slow.contains(&id) => Condition::Unchanged,
+            None => resolution_condition(incident, *end, input.selectors, now),
         };
         let Incident { verdict, scope, started_at, opened_at, .. } = *incident;
         let (cause, details) = (incident.cause.clone(), incident.details.clone());
-        let open = Open { cause, details, ..Open::new(verdict, scope, started_at, opened_at) };
-        let (name, change) = (&incident.subject_name, follow(Some(&open), condition, now));
-        let is_over = change.as_ref().is_some_and(|it| it.kind() == EventKind::Resolved);
-        let recovered_at = end.filter(|_| is_over).map(|(at, _)| at.max(started_at));
+        let open = OpenIncident { cause, details, ..OpenIncident::new(verdict, scope, started_at, opened_at) };
+        let (name, change) = (&incident.subject_name, reconcile(Some(&open), condition, now));
+        let is_resolved = change.as_ref().is_some_and(|change| change.kind() == EventKind::Resolved);
+        let recovered_at = end.filter(|_| is_resolved).map(|(at, _)| at.max(started_at));
         changes.extend(change.map(|change| SubjectChange { id, name, change, recovered_at }));
     }
 
-    for (id, findings) in reported.into_iter().filter(|(_, all)| all.iter().any(is_slow_now)) {
+    for (id, findings) in findings_by_subject.into_iter().filter(|(_, findings)| findings.iter().any(is_slow_now)) {
         let name = findings[0].region.map_or("all regions", |region| &region.name);
         let interval_ms =
-            findings.iter().map(|it| it.monitor.interval_ms).max().unwrap_or(TimeDelta::ZERO);
-        let wait_ms = input.group_wait_ms.max(interval_ms.min(GATHER_MS) + TimeDelta::from_secs(5));
-        let failure = Failure { notify: Notify::IfWorse { wait_ms }, ..failure(&findings) };
-        let change = follow(None, failure.into(), now);
+            findings.iter().map(|finding| finding.monitor.interval).max().unwrap_or(TimeDelta::ZERO);
+        let delay = input.group_wait.max(interval_ms.min(MAX_GROUPING_DELAY) + TimeDelta::from_secs(5));
+        let failure = Failure { notify: NotifyPolicy::IfNewOrWorse { delay }, ..build_failure(&findings) };
+        let change = reconcile(None, failure.into(), now);
         changes.extend(change.map(|change| SubjectChange { id, name, change, recovered_at: None }));
     }
     changes
@@ -85,35 +85,35 @@ pub fn plan<'a>(input: &Input<'a>, now: Timestamp) -> Vec<SubjectChange<'a>> {
 
 /// Returns the unsuppressed findings keyed by subject ID, and the IDs of all subjects that are
 /// still slow.
-fn subjects<'a>(input: &Input<'a>) -> (BTreeMap<String, Vec<Finding<'a>>>, BTreeSet<String>) {
-    let (mut reported, mut lasting) = (BTreeMap::<_, Vec<_>>::new(), BTreeSet::new());
+fn collect_slow_subjects<'a>(input: &Input<'a>) -> (BTreeMap<String, Vec<Finding<'a>>>, BTreeSet<String>) {
+    let (mut findings_by_subject, mut still_slow) = (BTreeMap::<_, Vec<_>>::new(), BTreeSet::new());
     for monitor in input.monitors {
-        let covers = |it: &Suppression| it.matchers.take_monitor(&monitor.name, &monitor.labels);
-        let is_suppressed = input.suppressions.iter().any(covers);
-        for labels in input.selectors.iter().filter(|it| has_labels(&monitor.labels, it)) {
-            let id = |region: Option<&ComparedRegion>| {
-                LatencySubject { region_id: region.map(|it| it.id), labels: labels.clone() }.id()
+        let matches_monitor = |suppression: &Suppression| suppression.matchers.matches_monitor(&monitor.name, &monitor.labels);
+        let is_suppressed = input.suppressions.iter().any(matches_monitor);
+        for labels in input.selectors.iter().filter(|selector| has_labels(&monitor.labels, selector)) {
+            let subject_id = |region: Option<&ComparedRegion>| {
+                LatencySubject { region_id: region.map(|region| region.id), labels: labels.clone() }.id()
             };
             let slow = monitor.regions.iter().filter(|region| region.slowdown.is_some());
-            lasting.extend(slow.map(Some).map(id));
+            still_slow.extend(slow.map(Some).map(subject_id));
 
             // Only a check within the baseline counts as a recovery. Failures and missing data
             // don't.
-            let is_usual =
-                |it: &ComparedRegion| it.slowdown.is_none() && it.is_above_band == Some(false);
+            let is_within_baseline =
+                |region: &ComparedRegion| region.slowdown.is_none() && region.is_above_baseline == Some(false);
             if monitor.is_slow_everywhere()
-                || (monitor.regions.len() > 1 && !monitor.regions.iter().any(is_usual))
+                || (monitor.regions.len() > 1 && !monitor.regions.iter().any(is_within_baseline))
             {
-                lasting.insert(id(None));
+                still_slow.insert(subject_id(None));
             }
             if !is_suppressed {
-                for finding in slowdowns(monitor) {
-                    reported.entry(id(finding.region)).or_default().push(finding);
+                for finding in find_slowdowns(monitor) {
+                    findings_by_subject.entry(subject_id(finding.region)).or_default().push(finding);
                 }
             }
         }
     }
-    (reported, lasting)
+    (findings_by_subject, still_slow)
 }
 
 /// Returns `true` if the latest checks confirm the slowdown.
@@ -121,51 +121,51 @@ fn subjects<'a>(input: &Input<'a>) -> (BTreeMap<String, Vec<Finding<'a>>>, BTree
 /// This avoids opening an incident for the last region to recover, or for a single outlier while
 /// another region is slow.
 fn is_slow_now(finding: &Finding<'_>) -> bool {
-    let is_slow = |it: &ComparedRegion| it.slowdown.is_some() && it.is_above_band == Some(true);
-    let slow_regions = finding.monitor.regions.iter().filter(|it| is_slow(it));
+    let is_slow = |region: &ComparedRegion| region.slowdown.is_some() && region.is_above_baseline == Some(true);
+    let slow_regions = finding.monitor.regions.iter().filter(|region| is_slow(region));
     finding.region.map_or_else(|| slow_regions.count() > 1, is_slow)
 }
 
-fn names(findings: &[Finding<'_>]) -> String {
-    let names: BTreeSet<&str> = findings.iter().map(|it| &*it.monitor.name).collect();
-    let named = names.iter().copied().take(NAMED).collect::<Vec<_>>().join(", ");
-    match names.len().saturating_sub(NAMED) {
-        0 => format!("All slow monitors: {named}"),
-        more => format!("All slow monitors: {named} and {more} more"),
+fn list_monitor_names(findings: &[Finding<'_>]) -> String {
+    let names: BTreeSet<&str> = findings.iter().map(|finding| &*finding.monitor.name).collect();
+    let listed = names.iter().copied().take(MAX_LISTED_MONITORS).collect::<Vec<_>>().join(", ");
+    match names.len().saturating_sub(MAX_LISTED_MONITORS) {
+        0 => format!("All slow monitors: {listed}"),
+        remaining => format!("All slow monitors: {listed} and {remaining} more"),
     }
 }
 
-fn failure(findings: &[Finding<'_>]) -> Failure {
-    let largest = group(findings.iter().cloned()).remove(0);
-    let (typical, names) = (&largest.typical, names(findings));
+fn build_failure(findings: &[Finding<'_>]) -> Failure {
+    let largest = group_findings(findings.iter().cloned()).remove(0);
+    let (representative, names) = (&largest.representative, list_monitor_names(findings));
     let summary = format!("{} {names}", largest.summary());
 
     // Response times change with every check, so only update the incident when its region, its
     // monitors or the status of the other regions changes.
-    let place = typical.region.map_or("", |region| &region.name);
-    let members = [format!("in {place}"), format!("elsewhere {}", typical.elsewhere as u8), names];
+    let region_name = representative.region.map_or("", |region| &region.name);
+    let members = [format!("in {region_name}"), format!("elsewhere {}", representative.other_regions as u8), names];
     Failure {
         verdict: Verdict::Degraded,
-        scope: if typical.region.is_some() { Scope::Local } else { Scope::Global },
+        scope: if representative.region.is_some() { Scope::Local } else { Scope::Global },
         details: Details { members: members.into(), ..Details::default() },
-        ..Failure::warning(CAUSE, summary, typical.since, REASON)
+        ..Failure::warning(CAUSE, summary, representative.since, REASON)
     }
 }
 
 /// Returns the condition for an incident that no longer has any slow monitors. `end` is the end
 /// time and end reason of the region's latest slowdown.
-fn over(
+fn resolution_condition(
     incident: &Incident,
-    end: Option<(Timestamp, Ending)>,
-    asked: &BTreeSet<Labels>,
+    end: Option<(Timestamp, SlowdownEndReason)>,
+    selectors: &BTreeSet<Labels>,
     now: Timestamp,
 ) -> Condition {
-    let closing = |news: &str| {
-        let summary = format!("the unusual latency in {} {news}", incident.subject_name);
-        Closing::new(summary, REASON)
+    let resolution = |outcome: &str| {
+        let summary = format!("the unusual latency in {} {outcome}", incident.subject_name);
+        Resolution::for_warning(summary, REASON)
     };
 
-    let recovered_at = end.filter(|(_, ending)| *ending == Ending::Recovered).map(|(at, _)| at);
+    let recovered_at = end.filter(|(_, ending)| *ending == SlowdownEndReason::Recovered).map(|(at, _)| at);
     match (
         Proof::from_observation(
             recovered_at.map(Observation::NormalLatency),
@@ -174,17 +174,17 @@ fn over(
         ),
         end,
     ) {
-        _ if !asked.contains(&incident.facts(None).labels) => {
-            closing("is not reported any more, because no route asks")
-                .because(recovery::Ending::RuleOff)
+        _ if !selectors.contains(&incident.match_attributes(None).labels) => {
+            resolution("is not reported any more, because no route asks")
+                .resolve_without_recovery(recovery::ClosureReason::RuleDisabled)
         }
-        (proof @ Some(_), _) => closing("is over").if_proven(proof),
-        (_, Some((_, Ending::Adopted))) => {
-            closing("has lasted so long that it counts as usual").because(recovery::Ending::Usual)
+        (proof @ Some(_), _) => resolution("is over").resolve_if_recovered(proof),
+        (_, Some((_, SlowdownEndReason::Adopted))) => {
+            resolution("has lasted so long that it counts as usual").resolve_without_recovery(recovery::ClosureReason::NewBaseline)
         }
         _ => {
-            closing("cannot be followed any more: the monitors fail, were changed, or have no data")
-                .because(recovery::Ending::Unobserved)
+            resolution("cannot be followed any more: the monitors fail, were changed, or have no data")
+                .resolve_without_recovery(recovery::ClosureReason::Unobserved)
         }
     }
 }

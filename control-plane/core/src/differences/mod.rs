@@ -9,15 +9,15 @@ pub mod incident;
 
 use crate::correlation::RegionState;
 use crate::ids::{MonitorId, RegionId};
-use crate::latency::{SeenCertificate, Slowdown};
+use crate::latency::{ObservedCertificate, Slowdown};
 use crate::notification::Labels;
 use crate::time::{TimeDelta, Timestamp};
-use crate::time_text::utc;
+use crate::time_text::format_utc;
 use crate::words::words;
 use hyperverge_protocol::failure::FailureDetails;
 use std::collections::BTreeMap;
 
-pub use finding::{Elsewhere, Finding};
+pub use finding::{OtherRegionsStatus, Finding};
 
 /// A monitor and the current observations from each of its regions.
 #[derive(Debug, Clone)]
@@ -25,7 +25,7 @@ pub struct ComparedMonitor {
     pub id: MonitorId,
     pub name: String,
     pub labels: Labels,
-    pub interval_ms: TimeDelta,
+    pub interval: TimeDelta,
     pub regions: Vec<ComparedRegion>,
 }
 
@@ -46,8 +46,8 @@ pub struct ComparedRegion {
     pub slowdown: Option<Slowdown>,
     /// Whether the latest response time exceeded the baseline range, or `None` if there is no
     /// baseline.
-    pub is_above_band: Option<bool>,
-    pub certificate: Option<SeenCertificate>,
+    pub is_above_baseline: Option<bool>,
+    pub certificate: Option<ObservedCertificate>,
 }
 
 /// The way in which a region differs, ordered from most to least severe.
@@ -70,7 +70,7 @@ words!(
 pub struct Difference<'a> {
     /// The finding with the median magnitude, adjusted to have the group's earliest start time and
     /// worst `other_regions` status.
-    pub typical: Finding<'a>,
+    pub representative: Finding<'a>,
     /// All findings in the group, sorted by monitor name.
     pub findings: Vec<Finding<'a>>,
 }
@@ -79,14 +79,14 @@ impl Difference<'_> {
     /// Returns a summary such as `ap-south: TLS takes 2.6 s instead of 80 ms since …, for 5
     /// monitors. Other regions are as usual.`
     pub fn summary(&self) -> String {
-        let Finding { region, what, since, elsewhere, .. } = &self.typical;
-        let place = region.map_or("All regions", |region| &region.name);
+        let Finding { region, description, since, other_regions, .. } = &self.representative;
+        let location = region.map_or("All regions", |region| &region.name);
         let monitors = match &self.findings[..] {
-            [only] => only.monitor.name.clone(),
-            all => format!("{} monitors", all.len()),
+            [finding] => finding.monitor.name.clone(),
+            findings => format!("{} monitors", findings.len()),
         };
-        let (since, elsewhere) = (utc(*since), elsewhere.sentence());
-        format!("{place}: {what} since {since}, for {monitors}. {elsewhere}").trim_end().to_owned()
+        let (since, other_regions) = (format_utc(*since), other_regions.description());
+        format!("{location}: {description} since {since}, for {monitors}. {other_regions}").trim_end().to_owned()
     }
 }
 
@@ -95,28 +95,28 @@ impl Difference<'_> {
 pub fn differences<'a>(
     monitors: impl IntoIterator<Item = &'a ComparedMonitor>,
 ) -> Vec<Difference<'a>> {
-    group(monitors.into_iter().flat_map(finding::findings))
+    group_findings(monitors.into_iter().flat_map(finding::collect_findings))
 }
 
-fn group<'a>(findings: impl IntoIterator<Item = Finding<'a>>) -> Vec<Difference<'a>> {
+fn group_findings<'a>(findings: impl IntoIterator<Item = Finding<'a>>) -> Vec<Difference<'a>> {
     let mut groups: BTreeMap<_, Vec<Finding<'a>>> = BTreeMap::new();
     for finding in findings {
         let key = (finding.kind, finding.region.map(|region| &region.name), finding.cause);
         groups.entry(key).or_default().push(finding);
     }
 
-    let join = |mut findings: Vec<Finding<'a>>| {
-        findings.sort_by_key(|finding| finding.size);
-        let mut typical = findings[findings.len() / 2].clone();
+    let merge = |mut findings: Vec<Finding<'a>>| {
+        findings.sort_by_key(|finding| finding.magnitude);
+        let mut representative = findings[findings.len() / 2].clone();
         for finding in &findings {
-            typical.since = typical.since.min(finding.since);
-            typical.elsewhere = typical.elsewhere.max(finding.elsewhere);
+            representative.since = representative.since.min(finding.since);
+            representative.other_regions = representative.other_regions.max(finding.other_regions);
         }
         findings.sort_by_key(|finding| &finding.monitor.name);
-        Difference { typical, findings }
+        Difference { representative, findings }
     };
 
-    let mut all: Vec<Difference<'a>> = groups.into_values().map(join).collect();
-    all.sort_by_key(|one| (one.typical.kind, std::cmp::Reverse(one.findings.len())));
-    all
+    let mut differences: Vec<Difference<'a>> = groups.into_values().map(merge).collect();
+    differences.sort_by_key(|difference| (difference.representative.kind, std::cmp::Reverse(difference.findings.len())));
+    differences
 }

@@ -2,11 +2,11 @@
 //! so they don't show the target's current state.
 
 use super::MonitorSnapshot;
-use crate::correlation::{BEHIND_MS, Evaluation, RegionState, RegionView, Verdict};
+use crate::correlation::{MAX_REPORTING_LAG, Evaluation, RegionState, RegionView, Verdict};
 use crate::time::{TimeDelta, Timestamp};
 
 /// A backlog is considered to still be arriving for this long after its latest batch.
-pub const ARRIVING_MS: TimeDelta = TimeDelta::from_secs(10);
+pub const BACKLOG_IDLE_TIMEOUT: TimeDelta = TimeDelta::from_secs(10);
 
 /// Returns `true` if a monitor would go from `unknown` to `up` based only on a backlog that is
 /// still arriving.
@@ -17,14 +17,14 @@ pub(super) fn is_catching_up(
     evaluation: &Evaluation,
     now: Timestamp,
 ) -> bool {
-    let MonitorSnapshot { monitor, state, incident, delayed_until } = snapshot;
-    let is_behind = |region: &RegionView| {
-        let seat = monitor.seats.iter().find(|seat| seat.region == region.region);
-        let through = seat.and_then(|seat| seat.held.as_ref()?.complete_through);
-        through.is_some_and(|at| now - at > BEHIND_MS)
+    let MonitorSnapshot { monitor, state, incident, results_delayed_until } = snapshot;
+    let is_behind = |view: &RegionView| {
+        let region = monitor.regions.iter().find(|region| region.region == view.region);
+        let complete_through = region.and_then(|region| region.assignment.as_ref()?.complete_through);
+        complete_through.is_some_and(|at| now - at > MAX_REPORTING_LAG)
     };
     (state.verdict, evaluation.verdict) == (Verdict::Unknown, Verdict::Up)
-        && delayed_until.is_some_and(|at| now - at < ARRIVING_MS)
-        && incident.as_ref().is_none_or(|open| open.widest_down.is_none())
-        && evaluation.of(RegionState::Up).all(is_behind)
+        && results_delayed_until.is_some_and(|at| now - at < BACKLOG_IDLE_TIMEOUT)
+        && incident.as_ref().is_none_or(|open| open.max_down_scope.is_none())
+        && evaluation.regions_in(RegionState::Up).all(is_behind)
 }

@@ -7,12 +7,12 @@
 //! Each new confirmation immediately counts towards the rate limits. One batch with a thousand
 //! first failures therefore triggers no more confirmations than a thousand batches with one each.
 
-use super::{FailureStreak, MonitorChanges, Rechecks, WatchedMonitor};
+use super::{FailureStreak, MonitorChanges, RecheckAvailability, MonitorWithRegions};
 use crate::correlation::Evaluation;
 use crate::correlation::confirmation::{
-    Decision, Input, Last, RECHECK_ORIGIN, Recent, SkipReason, ask, lasts_ms, may_recheck,
+    Decision, ConfirmationInput, LastConfirmation, RECHECK_ORIGIN, ConfirmationCounts, SkipReason, decide, max_duration, may_recheck,
 };
-use crate::failure_rate::RateRule;
+use crate::failure_rate::FailureRateRule;
 use crate::ids::{ConfirmationId, MonitorId, RegionId};
 use crate::time::{TimeDelta, Timestamp};
 use hyperverge_protocol::BURST_CAPABILITY;
@@ -25,7 +25,7 @@ pub struct ConfirmationBudget {
     /// Recent confirmations, as `(triggering agent ID, target host, count)`.
     pub recent: Vec<(String, String, u32)>,
     /// The latest failure confirmation and the revision that it checked, keyed by monitor ID.
-    pub newest: BTreeMap<MonitorId, (i64, Last)>,
+    pub latest_by_monitor: BTreeMap<MonitorId, (i64, LastConfirmation)>,
     pub targets: Vec<ConfirmationTarget>,
 }
 
@@ -53,13 +53,13 @@ pub struct NewConfirmation {
     /// The host that the monitor checks (`MonitorSpec::connection_host`).
     pub host: String,
     /// Each region stops after this many failed checks.
-    pub failures: u32,
-    pub asked_at: Timestamp,
+    pub max_failures: u32,
+    pub requested_at: Timestamp,
     pub expires_at: Timestamp,
 }
 
 /// A confirmation and the `(region ID, agent ID)` pairs that will run it.
-type Round = (NewConfirmation, Vec<(RegionId, String)>);
+type ConfirmationRound = (NewConfirmation, Vec<(RegionId, String)>);
 
 /// A failure for which no confirmation was requested.
 #[derive(Debug, Clone, PartialEq, Eq)]
@@ -73,13 +73,13 @@ pub struct SkippedConfirmation {
 /// The confirmations to request, and those that were skipped.
 #[derive(Debug, Clone, Default, PartialEq, Eq)]
 pub struct Confirmations {
-    pub asked: Vec<Round>,
+    pub requested: Vec<ConfirmationRound>,
     pub skipped: Vec<SkippedConfirmation>,
 }
 
 /// Plans confirmations for a batch of evaluated monitors from one organisation.
 pub fn confirm<'a>(
-    evaluated: impl Iterator<Item = (&'a WatchedMonitor, &'a MonitorChanges)>,
+    evaluated: impl Iterator<Item = (&'a MonitorWithRegions, &'a MonitorChanges)>,
     mut budget: ConfirmationBudget,
     new_id: &mut dyn FnMut() -> ConfirmationId,
     now: Timestamp,
@@ -88,9 +88,9 @@ pub fn confirm<'a>(
     for (monitor, changes) in evaluated {
         let Some(input) = &changes.input else { continue };
         let mut skipped = None;
-        let asked = changes.streaks.iter().find_map(|streak| {
-            match budget.decide(monitor, &input.evaluation, streak, new_id, now) {
-                Ok(asked) => Some(asked),
+        let requested = changes.streaks.iter().find_map(|streak| {
+            match budget.try_confirm(monitor, &input.evaluation, streak, new_id, now) {
+                Ok(round) => Some(round),
                 Err(reason) => {
                     skipped.get_or_insert((streak, reason));
                     None
@@ -98,10 +98,10 @@ pub fn confirm<'a>(
             }
         });
 
-        let again = || changes.is_recheck_due.then(|| budget.recheck(monitor, new_id, now))?;
-        if let Some((confirmation, regions)) = asked.or_else(again) {
+        let recheck = || changes.is_recheck_due.then(|| budget.try_recheck(monitor, new_id, now))?;
+        if let Some((confirmation, regions)) = requested.or_else(recheck) {
             budget.recent.push((confirmation.agent_id.clone(), confirmation.host.clone(), 1));
-            confirmations.asked.push((confirmation, regions));
+            confirmations.requested.push((confirmation, regions));
         } else if let Some((streak, reason)) = skipped {
             confirmations.skipped.push(SkippedConfirmation {
                 monitor_id: monitor.monitor_id,
@@ -117,79 +117,79 @@ pub fn confirm<'a>(
 impl ConfirmationBudget {
     /// Returns `true` if the rate limits allow a confirmation for `changes`. Only requires the
     /// `recent` field to be loaded.
-    pub fn has_room(&self, monitor: &WatchedMonitor, changes: &MonitorChanges) -> bool {
+    pub fn has_capacity(&self, monitor: &MonitorWithRegions, changes: &MonitorChanges) -> bool {
         let host = monitor.spec.connection_host();
-        changes.streaks.iter().any(|it| self.recent(&it.agent_id, &host).reached_limit().is_none())
-            || (changes.is_recheck_due && self.rechecks(monitor) == Rechecks::Possible)
+        changes.streaks.iter().any(|streak| self.recent_counts(&streak.agent_id, &host).reached_limit().is_none())
+            || (changes.is_recheck_due && self.recheck_availability(monitor) == RecheckAvailability::Available)
     }
 
     /// Returns whether the rate limits allow rechecking `monitor`. Only requires the `recent` field
     /// to be loaded.
-    pub fn rechecks(&self, monitor: &WatchedMonitor) -> Rechecks {
-        match self.recent(RECHECK_ORIGIN, &monitor.spec.connection_host()).allows_recheck() {
-            true => Rechecks::Possible,
-            false => Rechecks::Refused,
+    pub fn recheck_availability(&self, monitor: &MonitorWithRegions) -> RecheckAvailability {
+        match self.recent_counts(RECHECK_ORIGIN, &monitor.spec.connection_host()).allows_recheck() {
+            true => RecheckAvailability::Available,
+            false => RecheckAvailability::RateLimited,
         }
     }
 
-    fn decide(
+    fn try_confirm(
         &self,
-        monitor: &WatchedMonitor,
+        monitor: &MonitorWithRegions,
         evaluation: &Evaluation,
         streak: &FailureStreak,
         new_id: &mut dyn FnMut() -> ConfirmationId,
         now: Timestamp,
-    ) -> Result<Round, SkipReason> {
+    ) -> Result<ConfirmationRound, SkipReason> {
         let spec = &monitor.spec;
-        let seat = monitor.seats.iter().find(|seat| seat.region_id == Some(streak.region_id));
-        let rule = RateRule::of(spec, &monitor.seats);
-        let outage_after = rule.and_then(|rule| monitor.recent.outage_after(&rule));
-        let input = Input {
+        let region = monitor.regions.iter().find(|region| region.region_id == Some(streak.region_id));
+        let rule = FailureRateRule::from_regions(spec, &monitor.regions);
+        let outage_after = rule.and_then(|rule| monitor.recent_checks.outage_threshold(&rule));
+        let input = ConfirmationInput {
             confirm: spec.policy.confirm,
             fail_after: outage_after.unwrap_or(spec.policy.fail_after.max(1)),
-            timeout_ms: timeout_ms(monitor),
+            timeout: timeout(monitor),
             evaluation: evaluation.clone(),
-            distrusted: seat
-                .and_then(|seat| seat.held.as_ref())
-                .is_some_and(|held| held.distrusted),
-            last: self.last(monitor),
-            streak_began: streak.began_at,
-            recent: self.recent(&streak.agent_id, &spec.connection_host()),
+            distrusted: region
+                .and_then(|region| region.assignment.as_ref())
+                .is_some_and(|assignment| assignment.distrusted),
+            last: self.last_confirmation(monitor),
+            streak_started_at: streak.started_at,
+            recent_counts: self.recent_counts(&streak.agent_id, &spec.connection_host()),
         };
 
-        let failures = match ask(&input, now) {
+        let failures = match decide(&input, now) {
             Decision::Skip(reason) => return Err(reason),
-            Decision::Ask { failures, .. } => failures,
+            Decision::Request { max_failures, .. } => max_failures,
         };
         let origin = Some((streak.region_id, streak.agent_id.clone()));
-        self.round(monitor, (origin, failures), new_id, now).ok_or(SkipReason::NobodyToAsk)
+        self.build_round(monitor, (origin, failures), new_id, now).ok_or(SkipReason::NoAgentAvailable)
     }
 
     /// Plans one extra check in every region, if the rate limits allow it.
-    fn recheck(
+    fn try_recheck(
         &self,
-        monitor: &WatchedMonitor,
+        monitor: &MonitorWithRegions,
         new_id: &mut dyn FnMut() -> ConfirmationId,
         now: Timestamp,
-    ) -> Option<Round> {
-        let recent = self.recent(RECHECK_ORIGIN, &monitor.spec.connection_host());
-        let is_allowed = may_recheck(self.last(monitor), recent, now);
-        is_allowed.then(|| self.round(monitor, (None, 1), new_id, now))?
+    ) -> Option<ConfirmationRound> {
+        let recent = self.recent_counts(RECHECK_ORIGIN, &monitor.spec.connection_host());
+        let is_allowed = may_recheck(self.last_confirmation(monitor), recent, now);
+        is_allowed.then(|| self.build_round(monitor, (None, 1), new_id, now))?
     }
 
     /// Builds a confirmation round, or returns `None` if no agent can run it. `origin` is the
     /// region and agent whose failure triggered the round.
-    fn round(
+    fn build_round(
         &self,
-        monitor: &WatchedMonitor,
-        (origin, failures): (Option<(RegionId, String)>, u32),
+        monitor: &MonitorWithRegions,
+        (origin, max_failures): (Option<(RegionId, String)>, u32),
         new_id: &mut dyn FnMut() -> ConfirmationId,
         now: Timestamp,
-    ) -> Option<Round> {
-        let regions = self.regions(monitor);
-        let (first, _) = regions.first()?;
-        let (region_id, agent_id) = origin.unwrap_or_else(|| (*first, RECHECK_ORIGIN.to_owned()));
-        let life = TimeDelta::from_std(MAX_CONFIRMATION_TTL);
+    ) -> Option<ConfirmationRound> {
+        let regions = self.capable_agents(monitor);
+        let (first_region, _) = regions.first()?;
+        let (region_id, agent_id) = origin.unwrap_or_else(|| (*first_region, RECHECK_ORIGIN.to_owned()));
+        let max_lifetime = TimeDelta::from_std(MAX_CONFIRMATION_TTL);
         let confirmation = NewConfirmation {
             id: new_id(),
             monitor_id: monitor.monitor_id,
@@ -197,43 +197,43 @@ impl ConfirmationBudget {
             region_id,
             agent_id,
             host: monitor.spec.connection_host(),
-            failures,
-            asked_at: now,
-            expires_at: now.saturating_add(lasts_ms(failures, timeout_ms(monitor)).min(life)),
+            max_failures,
+            requested_at: now,
+            expires_at: now.saturating_add(max_duration(max_failures, timeout(monitor)).min(max_lifetime)),
         };
         Some((confirmation, regions))
     }
 
-    fn last(&self, monitor: &WatchedMonitor) -> Option<Last> {
-        let (revision, last) = self.newest.get(&monitor.monitor_id)?;
+    fn last_confirmation(&self, monitor: &MonitorWithRegions) -> Option<LastConfirmation> {
+        let (revision, last) = self.latest_by_monitor.get(&monitor.monitor_id)?;
         // A confirmation for another revision says nothing about this revision, so don't treat it
         // as active.
-        Some(Last { active: last.active && *revision == monitor.revision, ..*last })
+        Some(LastConfirmation { active: last.active && *revision == monitor.revision, ..*last })
     }
 
-    fn recent(&self, agent_id: &str, host: &str) -> Recent {
-        let count = |counts: &dyn Fn(&str, &str) -> bool| {
-            let those = self.recent.iter().filter(|(agent, host, _)| counts(agent, host));
-            those.fold(0, |sum: u32, (_, _, times)| sum.saturating_add(*times))
+    fn recent_counts(&self, agent_id: &str, host: &str) -> ConfirmationCounts {
+        let count = |predicate: &dyn Fn(&str, &str) -> bool| {
+            let matching = self.recent.iter().filter(|(agent, host, _)| predicate(agent, host));
+            matching.fold(0, |sum: u32, (_, _, count)| sum.saturating_add(*count))
         };
-        Recent {
-            of_origin: count(&|agent, _| agent == agent_id),
-            of_host: count(&|_, asked| asked == host),
-            of_organisation: count(&|_, _| true),
+        ConfirmationCounts {
+            agent_count: count(&|agent, _| agent == agent_id),
+            host_count: count(&|_, target_host| target_host == host),
+            organisation_count: count(&|_, _| true),
         }
     }
 
     /// Returns the region and agent IDs of the monitor's agents that support confirmations.
-    fn regions(&self, monitor: &WatchedMonitor) -> Vec<(RegionId, String)> {
-        let able = |to: &&ConfirmationTarget| {
-            (to.monitor_id, to.revision) == (monitor.monitor_id, monitor.revision)
-                && to.capabilities.iter().any(|word| word == BURST_CAPABILITY)
+    fn capable_agents(&self, monitor: &MonitorWithRegions) -> Vec<(RegionId, String)> {
+        let is_capable = |target: &&ConfirmationTarget| {
+            (target.monitor_id, target.revision) == (monitor.monitor_id, monitor.revision)
+                && target.capabilities.iter().any(|capability| capability == BURST_CAPABILITY)
         };
-        let capable = self.targets.iter().filter(able);
+        let capable = self.targets.iter().filter(is_capable);
         capable.map(|target| (target.region_id, target.agent_id.clone())).collect()
     }
 }
 
-fn timeout_ms(monitor: &WatchedMonitor) -> TimeDelta {
+fn timeout(monitor: &MonitorWithRegions) -> TimeDelta {
     TimeDelta::from_std(monitor.spec.timeout().0)
 }

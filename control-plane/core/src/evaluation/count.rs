@@ -1,113 +1,113 @@
 //! Updates a region's state from its reports.
 
-use super::Outdated;
+use super::OutdatedHistory;
 use crate::correlation::{
-    CheckReport, HISTORY_AFTER_MS, MonitorRegion, Newest, RegionState, SlotReport, StateRow,
+    CheckReport, MAX_REPORT_AGE, MonitorRegion, LatestCheck, RegionState, SlotReport, StateRow,
     StreakCounter, Thresholds, confirmation, is_inconclusive,
 };
-use crate::failure_rate::{RateRule, RecentChecks};
+use crate::failure_rate::{FailureRateRule, RecentChecks};
 use crate::ids::RegionId;
 use crate::time::Timestamp;
 use hyperverge_protocol::monitor::MonitorSpec;
 
 /// The result of applying reports to a region's state.
 #[derive(Debug, Clone, PartialEq, Eq)]
-pub struct Counted {
+pub struct RegionUpdate {
     /// The new state row, or `None` if the region is steadily up or has no data yet.
     pub row: Option<StateRow>,
     /// When the current failure streak started, if any report qualifies for a confirmation. `None`
     /// if the last report ended the streak.
-    pub streak_began_at: Option<Timestamp>,
+    pub streak_started_at: Option<Timestamp>,
     /// The state row at the time of recovery, if a later success has already deleted the row.
-    pub recovered: Option<StateRow>,
+    pub recovery_row: Option<StateRow>,
     /// The part of the verdict history that these reports may have invalidated.
-    pub outdated: Option<Outdated>,
+    pub outdated_history: Option<OutdatedHistory>,
 }
 
 /// Applies a region's `reports`, which may be in any order, to its state `row`.
 pub fn count_reports(
     (revision, thresholds): (i64, Thresholds),
     row: Option<StateRow>,
-    newest_before: Option<Newest>,
+    previous_check: Option<LatestCheck>,
     mut reports: Vec<&SlotReport>,
     now: Timestamp,
-) -> Counted {
-    reports.sort_by_key(|report| report.order());
-    let before_edit = row.clone().filter(|row| row.revision != revision);
+) -> RegionUpdate {
+    reports.sort_by_key(|report| report.sort_key());
+    let row_before_edit = row.clone().filter(|row| row.revision != revision);
     let mut first_started_at = None;
-    let mut counter = StreakCounter::new(revision, thresholds, row, newest_before);
-    let (mut asks, mut recovered, mut outdated) = (false, None, None);
+    let mut counter = StreakCounter::new(revision, thresholds, row, previous_check);
+    let (mut needs_confirmation, mut recovered, mut outdated_history) = (false, None, None);
     let state = |counter: &StreakCounter| counter.row().map_or(RegionState::Up, |row| row.state);
-    let mut newest_at =
-        counter.row().map_or(newest_before.map(|check| check.started_at), |row| row.newest_at);
+    let mut latest_check_at =
+        counter.row().map_or(previous_check.map(|check| check.started_at), |row| row.latest_check_at);
 
     for report in reports {
-        let (before, newest_slot) = (state(&counter), counter.newest_slot());
-        counter.step(report, now);
+        let (previous_state, latest_slot) = (state(&counter), counter.latest_slot());
+        counter.record(report, now);
         let SlotReport::Check(check) = report else { continue };
         first_started_at.get_or_insert(check.started_at);
 
-        let changed = counter.row().filter(|row| row.state != before);
+        let changed = counter.row().filter(|row| row.state != previous_state);
         if let Some(row) = changed {
             let from = row.since.unwrap_or(check.started_at);
-            outdated = Outdated { from, is_late: false }.and(outdated);
+            outdated_history = OutdatedHistory { from, is_late: false }.merge(outdated_history);
             recovered = (row.state == RegionState::Up).then(|| row.clone());
         }
 
         // Scheduled checks normally arrive in consecutive slots. A gap means that new results were
         // sent ahead of a backlog.
-        let is_next = |slot: i64| slot == i64::MIN || (0..=1).contains(&(check.slot - slot));
-        if check.confirmation.is_none() && !newest_slot.is_none_or(is_next) {
-            let from = newest_at.map_or(check.started_at, |at| at.min(check.started_at));
-            outdated = Outdated { from, is_late: true }.and(outdated);
+        let is_consecutive = |slot: i64| slot == i64::MIN || (0..=1).contains(&(check.slot - slot));
+        if check.confirmation.is_none() && !latest_slot.is_none_or(is_consecutive) {
+            let from = latest_check_at.map_or(check.started_at, |at| at.min(check.started_at));
+            outdated_history = OutdatedHistory { from, is_late: true }.merge(outdated_history);
         }
-        newest_at = newest_at.max(Some(check.started_at));
+        latest_check_at = latest_check_at.max(Some(check.started_at));
 
         // A failed confirmation check never triggers another confirmation.
         let CheckReport { confirmation: None, started_at, .. } = check else { continue };
         let failures = counter.row().map_or(0, |row| row.failures);
-        asks |= failing_since(counter.row()).is_some_and(|began| {
-            confirmation::may_ask(failures, thresholds.fail_after, began, *started_at)
+        needs_confirmation |= failing_since(counter.row()).is_some_and(|streak_start| {
+            confirmation::may_request(failures, thresholds.fail_after, streak_start, *started_at)
         });
     }
 
     let row = counter.into_row();
-    let streak_began_at = failing_since(row.as_ref()).filter(|_| asks);
+    let streak_started_at = failing_since(row.as_ref()).filter(|_| needs_confirmation);
     let recovered =
-        recovered.or_else(|| recovered_by_edit(before_edit?, revision, first_started_at?));
+        recovered.or_else(|| recovery_row_after_edit(row_before_edit?, revision, first_started_at?));
     let recovered = recovered.filter(|_| row.is_none());
-    let recovered = recovered.map(|row| StateRow { observed_at: newest_at, ..row });
-    Counted { row, streak_began_at, recovered, outdated }
+    let recovery_row = recovered.map(|row| StateRow { observed_at: latest_check_at, ..row });
+    RegionUpdate { row, streak_started_at, recovery_row, outdated_history }
 }
 
 /// Feeds `reports` into failure rate detection, and applies the result to `regions`.
-pub fn count_for_rate<'a>(
+pub fn update_failure_rate<'a>(
     recent: &mut RecentChecks,
-    (spec, seats): (&MonitorSpec, &mut [MonitorRegion]),
+    (spec, regions): (&MonitorSpec, &mut [MonitorRegion]),
     reports: impl Iterator<Item = (RegionId, &'a SlotReport)>,
     now: Timestamp,
 ) {
-    let counts = |region_id: RegionId| {
-        let seat = seats.iter().find(|seat| seat.region_id == Some(region_id));
-        seat.and_then(|seat| seat.held.as_ref()).is_some_and(|held| !held.distrusted)
+    let is_trusted = |region_id: RegionId| {
+        let region = regions.iter().find(|region| region.region_id == Some(region_id));
+        region.and_then(|region| region.assignment.as_ref()).is_some_and(|assignment| !assignment.distrusted)
     };
     let mut checks: Vec<(RegionId, &CheckReport)> =
-        reports.filter_map(|(region_id, report)| Some((region_id, report.check()?))).collect();
-    checks.retain(|(id, check)| now - check.started_at <= HISTORY_AFTER_MS && counts(*id));
+        reports.filter_map(|(region_id, report)| Some((region_id, report.as_check()?))).collect();
+    checks.retain(|(id, check)| now - check.started_at <= MAX_REPORT_AGE && is_trusted(*id));
     checks.sort_by_key(|(_, check)| check.started_at);
 
-    let rule = RateRule::of(spec, seats);
+    let rule = FailureRateRule::from_regions(spec, regions);
     recent.expire(rule.as_ref(), now);
     if let Some(rule) = &rule {
-        checks.into_iter().for_each(|(region_id, check)| recent.count(region_id, check, rule));
+        checks.into_iter().for_each(|(region_id, check)| recent.record(region_id, check, rule));
     }
-    recent.apply(seats);
+    recent.apply_to(regions);
 }
 
 /// Builds the recovery row for a region whose first check after an edit succeeded. Returns `None`
 /// if the region wasn't failing before the edit.
-fn recovered_by_edit(row: StateRow, revision: i64, started_at: Timestamp) -> Option<StateRow> {
-    let since = row.streak_began.filter(|_| row.successes > 0).or(Some(started_at));
+fn recovery_row_after_edit(row: StateRow, revision: i64, started_at: Timestamp) -> Option<StateRow> {
+    let since = row.streak_started_at.filter(|_| row.successes > 0).or(Some(started_at));
     let (state, reason, message) = (RegionState::Up, None, None);
     matches!(row.state, RegionState::Down | RegionState::Degraded).then_some(StateRow {
         revision,
@@ -115,7 +115,7 @@ fn recovered_by_edit(row: StateRow, revision: i64, started_at: Timestamp) -> Opt
         since,
         failures: 0,
         successes: 0,
-        streak_began: None,
+        streak_started_at: None,
         reason,
         message,
         failure: None,
@@ -127,5 +127,5 @@ fn recovered_by_edit(row: StateRow, revision: i64, started_at: Timestamp) -> Opt
 fn failing_since(row: Option<&StateRow>) -> Option<Timestamp> {
     let row = row.filter(|row| row.failures > 0)?;
     let inconclusive = row.reason.as_deref().is_some_and(is_inconclusive);
-    if inconclusive { None } else { row.streak_began }
+    if inconclusive { None } else { row.streak_started_at }
 }

@@ -4,7 +4,7 @@
 //! required, and the incident's duration and recovery notification are the same as if it had
 //! settled.
 
-use super::evaluate::{begins_to_fail, evaluate_for};
+use super::evaluate::{is_starting_to_fail, evaluate_with_override};
 use super::{MonitorChanges, MonitorSnapshot};
 use crate::correlation::Verdict;
 use crate::incident::Change;
@@ -12,7 +12,7 @@ use crate::time::{TimeDelta, Timestamp};
 
 /// The reason why an incident couldn't be resolved early.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, thiserror::Error)]
-pub enum WaitRefusal {
+pub enum ResolveFlappingError {
     #[error("the incident is not flapping; it resolves by itself when its subject recovers")]
     NotFlapping,
     #[error("the monitor is failing; the incident can resolve only while it is up")]
@@ -23,28 +23,28 @@ pub enum WaitRefusal {
 
 /// Returns the changes that resolve the monitor's flapping incident on behalf of the user
 /// `resolved_by`.
-pub fn end_wait(
+pub fn resolve_flapping(
     snapshot: &mut MonitorSnapshot,
-    by: &str,
-    group_wait_ms: TimeDelta,
+    resolved_by: &str,
+    group_wait: TimeDelta,
     now: Timestamp,
-) -> Result<MonitorChanges, WaitRefusal> {
-    if !snapshot.incident.as_ref().is_some_and(|open| open.flaps) {
-        return Err(WaitRefusal::NotFlapping);
+) -> Result<MonitorChanges, ResolveFlappingError> {
+    if !snapshot.incident.as_ref().is_some_and(|open| open.is_flapping) {
+        return Err(ResolveFlappingError::NotFlapping);
     }
-    if begins_to_fail(&snapshot.monitor) {
-        return Err(WaitRefusal::Failing);
+    if is_starting_to_fail(&snapshot.monitor) {
+        return Err(ResolveFlappingError::Failing);
     }
 
-    let changes = evaluate_for(snapshot, &[], (group_wait_ms, Some(by.to_owned())), now);
+    let changes = evaluate_with_override(snapshot, &[], (group_wait, Some(resolved_by.to_owned())), now);
     let end = changes.change.as_ref().map(Change::details).and_then(|details| details.end);
     if end.is_some_and(|end| end.reason.is_none()) {
         return Ok(changes);
     }
 
-    let fails = changes.input.is_some_and(|input| {
-        let vote = input.evaluation;
-        vote.down + vote.degraded > 0 || matches!(vote.verdict, Verdict::Down | Verdict::Degraded)
+    let is_failing = changes.input.is_some_and(|input| {
+        let evaluation = input.evaluation;
+        evaluation.down + evaluation.degraded > 0 || matches!(evaluation.verdict, Verdict::Down | Verdict::Degraded)
     });
-    Err(if fails { WaitRefusal::Failing } else { WaitRefusal::NoData })
+    Err(if is_failing { ResolveFlappingError::Failing } else { ResolveFlappingError::NoData })
 }

@@ -1,69 +1,69 @@
 //! Computes a monitor's verdict and incident change from its regions' reports.
 
 use super::backlog::is_catching_up;
-use super::restart::{keeps_incident, was_edited};
+use super::restart::{is_awaiting_restarted_region, was_recently_edited};
 use super::state::next_state;
 use super::{
-    FailureStreak, MonitorChanges, MonitorSnapshot, MonitorState, Outdated, RegionReports,
-    WatchedMonitor, count_for_rate, count_reports,
+    FailureStreak, MonitorChanges, MonitorSnapshot, MonitorState, OutdatedHistory, RegionReports,
+    MonitorWithRegions, update_failure_rate, count_reports,
 };
 use crate::correlation::{
-    Evaluation, NoVote, RegionState, Scope, Thresholds, Verdict, is_inconclusive,
+    Evaluation, VoteExclusion, RegionState, Scope, Thresholds, Verdict, is_inconclusive,
 };
 use crate::failure_rate::RecentChecks;
-use crate::incident::{EventKind, Input, Open, Plan, plan, recovered_at};
+use crate::incident::{EventKind, Input, OpenIncident, Plan, plan, recovered_at};
 use crate::time::{TimeDelta, Timestamp};
 
 /// How far back the verdict history is recalculated when an incident resolves.
-const RECHECKED_MS: TimeDelta = TimeDelta::from_hours(1);
+const HISTORY_LOOKBACK: TimeDelta = TimeDelta::from_hours(1);
 /// How long a new incident is kept open while another region is starting to fail.
-const SPREAD_MS: TimeDelta = TimeDelta::from_secs(5);
+const SPREAD_GRACE_PERIOD: TimeDelta = TimeDelta::from_secs(5);
 
 /// Applies `reports`, evaluates the monitor and returns the changes to store. Also updates the
 /// region state rows in `snapshot`.
 pub fn evaluate(
     snapshot: &mut MonitorSnapshot,
     reports: &[RegionReports],
-    group_wait_ms: TimeDelta,
+    group_wait: TimeDelta,
     now: Timestamp,
 ) -> MonitorChanges {
-    evaluate_for(snapshot, reports, (group_wait_ms, None), now)
+    evaluate_with_override(snapshot, reports, (group_wait, None), now)
 }
 
 /// Like [`evaluate`], but can skip a flapping incident's settling period (see
 /// [`Input::settle_skipped_by`]).
-pub(super) fn evaluate_for(
+pub(super) fn evaluate_with_override(
     snapshot: &mut MonitorSnapshot,
     reports: &[RegionReports],
-    (group_wait_ms, wait_ended_by): (TimeDelta, Option<String>),
+    (group_wait_ms, settle_skipped_by): (TimeDelta, Option<String>),
     now: Timestamp,
 ) -> MonitorChanges {
     let mut changes = MonitorChanges::default();
     for region in reports {
-        count(snapshot, region, now, &mut changes);
+        apply_region_reports(snapshot, region, now, &mut changes);
     }
     if !snapshot.monitor.spec.enabled {
         return changes;
     }
 
-    changes.recent = count_rate(&mut snapshot.monitor, reports, now);
-    let MonitorSnapshot { monitor, state, incident, delayed_until } = &*snapshot;
-    let evaluation = monitor.vote(now, state.verdict);
+    changes.recent_checks = update_recent_checks(&mut snapshot.monitor, reports, now);
+    let MonitorSnapshot { monitor, state, incident, results_delayed_until } = &*snapshot;
+    let evaluation = monitor.compute_verdict(now, state.verdict);
     let mut next = next_state(snapshot, &evaluation, now);
 
     // Require the previous verdict to be unknown too, because a new verdict's start time may be
     // backdated.
-    let is_unknown = (evaluation.verdict, state.verdict) == (Verdict::Unknown, Verdict::Unknown);
-    let missing_since = delayed_until.map_or(next.since, |until| until.max(next.since));
-    let revoked = monitor.seats.iter().filter(|seat| seat.no_vote == Some(NoVote::Revoked));
+    let is_still_unknown = (evaluation.verdict, state.verdict) == (Verdict::Unknown, Verdict::Unknown);
+    let missing_since = results_delayed_until.map_or(next.since, |until| until.max(next.since));
+    let revoked = monitor.regions.iter().filter(|region| region.vote_exclusion == Some(VoteExclusion::Revoked));
     let input = Input {
-        unknown_since: is_unknown.then(|| monitor.missing_since(missing_since)),
-        open: incident.clone(),
-        turns: next.turns,
+        unknown_since: is_still_unknown.then(|| monitor.results_missing_since(missing_since)),
+        open_incident: incident.clone(),
+        transitions: next.turns,
         settle_until: next.settle_until,
-        wait_ended_by,
+        settle_skipped_by,
         recovered_at: next.recovered_at,
-        revoked: revoked.map(|seat| seat.region.clone()).collect(),
+        revoked_regions: revoked.map(|region| region.region.clone()).collect(),
         ..Input::new(&monitor.spec, evaluation, group_wait_ms)
     };
     if is_catching_up(snapshot, &input.evaluation, now) {
@@ -71,20 +71,20 @@ pub(super) fn evaluate_for(
         return MonitorChanges { input: Some(input), ..changes };
     }
 
-    let Plan { change, settle_until, turns } =
-        match keeps_incident(snapshot, &input.evaluation, now)
-            || is_spreading(snapshot, &input.evaluation, now)
+    let Plan { change, settle_until, transitions } =
+        match is_awaiting_restarted_region(snapshot, &input.evaluation, now)
+            || is_failure_spreading(snapshot, &input.evaluation, now)
         {
             true => {
                 next.scope = Some(Scope::Local);
-                Plan { change: None, settle_until: input.settle_until, turns: input.turns.clone() }
+                Plan { change: None, settle_until: input.settle_until, transitions: input.transitions.clone() }
             }
             false => plan(&input, now),
         };
-    (next.settle_until, next.turns) = (settle_until, turns);
+    (next.settle_until, next.turns) = (settle_until, transitions);
 
-    let is_unproven = |open: &Open| change.is_none() && open.proof(&input.evaluation).is_none();
-    if next.verdict == Verdict::Up && incident.as_ref().is_some_and(is_unproven) {
+    let lacks_recovery_proof = |open: &OpenIncident| change.is_none() && open.recovery_proof(&input.evaluation).is_none();
+    if next.verdict == Verdict::Up && incident.as_ref().is_some_and(lacks_recovery_proof) {
         // Set a scope so that the monitor keeps being evaluated until the failed regions report
         // again or are removed.
         next.scope.get_or_insert(Scope::Local);
@@ -92,18 +92,18 @@ pub(super) fn evaluate_for(
 
     if change.as_ref().is_some_and(|change| change.kind() == EventKind::Resolved) {
         changes.recovered_at = Some(recovered_at(&input, now));
-        let outage = incident.as_ref().filter(|open| open.widest_down.is_some());
-        let is_seen = input.evaluation.silent == 0;
-        let has_no_time = changes.recovered_at == Some(now) && !reports.is_empty() && is_seen;
+        let outage = incident.as_ref().filter(|open| open.max_down_scope.is_some());
+        let all_regions_have_data = input.evaluation.no_data == 0;
+        let is_time_unknown = changes.recovered_at == Some(now) && !reports.is_empty() && all_regions_have_data;
         // A region without data may have observed the recovery first, and report it later.
-        let is_open = |open: &Open| has_no_time || !open.unseen(&input.evaluation).is_empty();
-        changes.is_recovery_uncertain = outage.is_some_and(is_open) || was_edited(monitor, now);
-        changes.has_warning_left = incident.as_ref().is_some_and(|open| {
-            open.is_above_warning || (open.is_outage() && input.evaluation.scope.is_some())
+        let is_uncertain = |open: &OpenIncident| is_time_unknown || !open.failed_regions_without_data(&input.evaluation).is_empty();
+        changes.is_recovery_uncertain = outage.is_some_and(is_uncertain) || was_recently_edited(monitor, now);
+        changes.has_remaining_warning = incident.as_ref().is_some_and(|open| {
+            open.has_open_warning || (open.is_outage() && input.evaluation.scope.is_some())
         });
     }
 
-    mark_record(snapshot, &next, &mut changes, now);
+    invalidate_history(snapshot, &next, &mut changes, now);
     if next != *state {
         next.generation = state.generation + 1;
         changes.state = Some(next);
@@ -114,30 +114,30 @@ pub(super) fn evaluate_for(
 }
 
 /// Records in `changes` which part of the verdict history must be recalculated.
-fn mark_record(
+fn invalidate_history(
     snapshot: &MonitorSnapshot,
     next: &MonitorState,
     changes: &mut MonitorChanges,
     now: Timestamp,
 ) {
     let MonitorSnapshot { monitor, state, incident, .. } = snapshot;
-    let changed = (next.verdict != state.verdict).then_some(next.since);
+    let verdict_changed_at = (next.verdict != state.verdict).then_some(next.since);
     // Recalculate resolved incidents, because the history may reveal an earlier recovery or several
     // separate outages.
     let resolved = incident.as_ref().zip(changes.recovered_at);
-    let resolved = resolved.map(|(open, at)| open.started_at.max(at - RECHECKED_MS));
-    for from in changed.into_iter().chain(resolved) {
-        changes.outdated = Outdated { from, is_late: false }.and(changes.outdated);
+    let resolved = resolved.map(|(open, at)| open.started_at.max(at - HISTORY_LOOKBACK));
+    for from in verdict_changed_at.into_iter().chain(resolved) {
+        changes.outdated_history = OutdatedHistory { from, is_late: false }.merge(changes.outdated_history);
     }
 
     // Results that were already stale on arrival don't set a recovery time, so it has to come from
     // the verdict history.
-    let is_guessed = state.verdict == Verdict::Unknown
+    let is_estimated = state.verdict == Verdict::Unknown
         && [next.recovered_at, changes.recovered_at].contains(&Some(now))
-        && !was_edited(monitor, now);
-    if let Some(open) = incident.as_ref().filter(|open| is_guessed && open.widest_down.is_some()) {
-        let from = open.started_at.max(now - RECHECKED_MS);
-        changes.outdated = Outdated { from, is_late: true }.and(changes.outdated);
+        && !was_recently_edited(monitor, now);
+    if let Some(open) = incident.as_ref().filter(|open| is_estimated && open.max_down_scope.is_some()) {
+        let from = open.started_at.max(now - HISTORY_LOOKBACK);
+        changes.outdated_history = OutdatedHistory { from, is_late: true }.merge(changes.outdated_history);
     }
 }
 
@@ -145,20 +145,20 @@ fn mark_record(
 /// fail.
 ///
 /// Regions notice a brief outage one after another, but it should result in a single incident.
-fn is_spreading(snapshot: &MonitorSnapshot, evaluation: &Evaluation, now: Timestamp) -> bool {
+fn is_failure_spreading(snapshot: &MonitorSnapshot, evaluation: &Evaluation, now: Timestamp) -> bool {
     let MonitorSnapshot { monitor, incident, state, .. } = snapshot;
-    let is_young = |open: &Open| (TimeDelta::ZERO..SPREAD_MS).contains(&(now - open.opened_at));
-    let is_unknown =
-        incident.as_ref().is_some_and(|it| !it.is_announced() && !it.stays_warning && is_young(it));
-    is_unknown
+    let is_recent = |open: &OpenIncident| (TimeDelta::ZERO..SPREAD_GRACE_PERIOD).contains(&(now - open.opened_at));
+    let is_unannounced =
+        incident.as_ref().is_some_and(|open| !open.is_announced() && !open.stays_warning && is_recent(open));
+    is_unannounced
         && state.settle_until.is_none()
         && (evaluation.verdict, evaluation.down) == (Verdict::Up, 0)
-        && begins_to_fail(monitor)
+        && is_starting_to_fail(monitor)
 }
 
 /// Returns `true` if any region is still up but failed its latest check.
-pub(super) fn begins_to_fail(monitor: &WatchedMonitor) -> bool {
-    monitor.seats.iter().filter_map(|seat| seat.row.as_ref()).any(|row| {
+pub(super) fn is_starting_to_fail(monitor: &MonitorWithRegions) -> bool {
+    monitor.regions.iter().filter_map(|region| region.row.as_ref()).any(|row| {
         (row.state, row.revision) == (RegionState::Up, monitor.revision)
             && row.failures > 0
             && !row.reason.as_deref().is_some_and(is_inconclusive)
@@ -166,42 +166,42 @@ pub(super) fn begins_to_fail(monitor: &WatchedMonitor) -> bool {
 }
 
 /// Updates failure rate detection, and returns the monitor's recent checks if they changed.
-fn count_rate(
-    monitor: &mut WatchedMonitor,
+fn update_recent_checks(
+    monitor: &mut MonitorWithRegions,
     reports: &[RegionReports],
     now: Timestamp,
 ) -> Option<RecentChecks> {
-    let before = monitor.recent.clone();
-    let all = reports.iter().flat_map(|it| it.reports.iter().map(|report| (it.region_id, report)));
-    count_for_rate(&mut monitor.recent, (&monitor.spec, &mut monitor.seats), all, now);
-    (monitor.recent != before).then(|| monitor.recent.clone())
+    let before = monitor.recent_checks.clone();
+    let all_reports = reports.iter().flat_map(|region| region.reports.iter().map(|report| (region.region_id, report)));
+    update_failure_rate(&mut monitor.recent_checks, (&monitor.spec, &mut monitor.regions), all_reports, now);
+    (monitor.recent_checks != before).then(|| monitor.recent_checks.clone())
 }
 
-fn count(
+fn apply_region_reports(
     snapshot: &mut MonitorSnapshot,
-    region: &RegionReports,
+    batch: &RegionReports,
     now: Timestamp,
     changes: &mut MonitorChanges,
 ) {
     let monitor = &mut snapshot.monitor;
-    let seat = monitor.seats.iter_mut().find(|seat| seat.region_id == Some(region.region_id));
-    let Some(seat) = seat.filter(|seat| seat.held.is_some()) else { return };
+    let region = monitor.regions.iter_mut().find(|region| region.region_id == Some(batch.region_id));
+    let Some(region) = region.filter(|region| region.assignment.is_some()) else { return };
 
-    let rule = (monitor.revision, Thresholds::of(&monitor.spec));
-    let reports = region.reports.iter().collect();
-    let counted = count_reports(rule, seat.row.clone(), region.newest_before, reports, now);
-    changes.outdated = counted.outdated.map_or(changes.outdated, |it| it.and(changes.outdated));
-    let is_same = counted.row == seat.row;
+    let rule = (monitor.revision, Thresholds::from_spec(&monitor.spec));
+    let reports = batch.reports.iter().collect();
+    let update = count_reports(rule, region.row.clone(), batch.previous_check, reports, now);
+    changes.outdated_history = update.outdated_history.map_or(changes.outdated_history, |outdated| outdated.merge(changes.outdated_history));
+    let is_unchanged = update.row == region.row;
     // Keep the recovery row in memory even if it isn't stored, because the verdict needs the
     // recovery time.
-    seat.row = counted.row.clone().or(counted.recovered);
-    if is_same {
+    region.row = update.row.clone().or(update.recovery_row);
+    if is_unchanged {
         return;
     }
 
-    if let (Some(began_at), Some(agent_id)) = (counted.streak_began_at, &region.failing_agent) {
+    if let (Some(started_at), Some(agent_id)) = (update.streak_started_at, &batch.failing_agent) {
         let agent_id = agent_id.clone();
-        changes.streaks.push(FailureStreak { region_id: region.region_id, began_at, agent_id });
+        changes.streaks.push(FailureStreak { region_id: batch.region_id, started_at, agent_id });
     }
-    changes.rows.push((region.region_id, counted.row));
+    changes.rows.push((batch.region_id, update.row));
 }

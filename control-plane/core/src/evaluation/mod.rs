@@ -22,40 +22,40 @@ mod state;
 mod unchanged;
 mod vote;
 
-use crate::correlation::{MonitorRegion, Newest, Scope, SlotReport, StateRow, Verdict};
+use crate::correlation::{MonitorRegion, LatestCheck, Scope, SlotReport, StateRow, Verdict};
 use crate::failure_rate::RecentChecks;
 use crate::ids::{MonitorId, RegionId};
-use crate::incident::flap::Turn;
-use crate::incident::{Change, Input, Open};
+use crate::incident::flap::Transition;
+use crate::incident::{Change, Input, OpenIncident};
 use crate::time::Timestamp;
 use hyperverge_protocol::monitor::MonitorSpec;
 use std::sync::Arc;
 
-pub use backlog::ARRIVING_MS;
+pub use backlog::BACKLOG_IDLE_TIMEOUT;
 pub use confirm::{
     ConfirmationBudget, ConfirmationTarget, Confirmations, NewConfirmation, SkippedConfirmation,
     confirm,
 };
-pub use count::{Counted, count_for_rate, count_reports};
-pub use end_wait::{WaitRefusal, end_wait};
+pub use count::{RegionUpdate, update_failure_rate, count_reports};
+pub use end_wait::{ResolveFlappingError, resolve_flapping};
 pub use evaluate::evaluate;
-pub use lasting::LastingOutage;
-pub use recheck::{Recheck, Rechecks, plan_recheck};
+pub use lasting::OngoingOutage;
+pub use recheck::{Recheck, RecheckAvailability, plan_recheck};
 pub use spread::wait_for_regions;
-pub use unchanged::{LONGEST_UNCHANGED_MS, unchanged_until};
-pub use vote::vote;
+pub use unchanged::{MAX_EVALUATION_INTERVAL, unchanged_until};
+pub use vote::compute_verdict;
 
 /// A monitor with the regions that check it.
 #[derive(Debug, Clone)]
-pub struct WatchedMonitor {
+pub struct MonitorWithRegions {
     pub monitor_id: MonitorId,
     pub revision: i64,
     /// When the monitor was last edited, if ever.
     pub revised_at: Option<Timestamp>,
     pub spec: Arc<MonitorSpec>,
     /// The monitor's regions, sorted by name, with the failure rates from `recent_checks` applied.
-    pub seats: Vec<MonitorRegion>,
-    pub recent: RecentChecks,
+    pub regions: Vec<MonitorRegion>,
+    pub recent_checks: RecentChecks,
 }
 
 /// A monitor's stored verdict and related state.
@@ -70,7 +70,7 @@ pub struct MonitorState {
     pub scope: Option<Scope>,
     pub since: Timestamp,
     /// Recent times at which the monitor's incidents opened or resolved, oldest first.
-    pub turns: Vec<Turn>,
+    pub turns: Vec<Transition>,
     /// The earliest time at which the incident may resolve, if the monitor is flapping.
     pub settle_until: Option<Timestamp>,
     /// When the outage ended, if its incident is still open.
@@ -89,13 +89,13 @@ impl MonitorState {
 /// All the state needed to evaluate one monitor.
 #[derive(Debug, Clone)]
 pub struct MonitorSnapshot {
-    pub monitor: WatchedMonitor,
+    pub monitor: MonitorWithRegions,
     pub state: MonitorState,
     /// The open incident that tracks the monitor's verdict, if any.
-    pub incident: Option<Open>,
+    pub incident: Option<OpenIncident>,
     /// The time until which results were delayed: the end of control plane downtime, or the arrival
     /// of the latest backlog batch. The timeout for missing data doesn't start before this time.
-    pub delayed_until: Option<Timestamp>,
+    pub results_delayed_until: Option<Timestamp>,
 }
 
 /// The reports of one region about a monitor's current revision.
@@ -104,7 +104,7 @@ pub struct RegionReports {
     pub region_id: RegionId,
     pub reports: Vec<SlotReport>,
     /// The latest check that was stored before these reports.
-    pub newest_before: Option<Newest>,
+    pub previous_check: Option<LatestCheck>,
     /// The agent that sent a non-routine report, such as a failure.
     pub failing_agent: Option<String>,
 }
@@ -127,32 +127,32 @@ pub struct MonitorChanges {
     pub is_recovery_uncertain: bool,
     /// Whether the monitor must be evaluated again, because its outage has ended but a warning is
     /// still open or due.
-    pub has_warning_left: bool,
-    pub outdated: Option<Outdated>,
-    pub recent: Option<RecentChecks>,
+    pub has_remaining_warning: bool,
+    pub outdated_history: Option<OutdatedHistory>,
+    pub recent_checks: Option<RecentChecks>,
     /// Whether the monitor's regions should run a recheck now.
     pub is_recheck_due: bool,
 }
 
 impl MonitorChanges {
     /// Returns `true` if these changes could cause [`confirm()`] to request checks.
-    pub fn may_ask(&self) -> bool {
+    pub fn may_need_confirmation(&self) -> bool {
         self.is_recheck_due || !self.streaks.is_empty()
     }
 }
 
 /// Marks a monitor's verdict history for recalculation, starting at `from`.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
-pub struct Outdated {
+pub struct OutdatedHistory {
     pub from: Timestamp,
     /// Whether results arrived late or out of order, so that the live verdict may have missed an
     /// outage.
     pub is_late: bool,
 }
 
-impl Outdated {
+impl OutdatedHistory {
     /// Combines two outdated ranges into one that covers both.
-    pub fn and(self, other: Option<Self>) -> Option<Self> {
+    pub fn merge(self, other: Option<Self>) -> Option<Self> {
         let other = other.unwrap_or(self);
         Some(Self { from: self.from.min(other.from), is_late: self.is_late || other.is_late })
     }
@@ -163,6 +163,6 @@ impl Outdated {
 pub struct FailureStreak {
     pub region_id: RegionId,
     /// When the first failure started.
-    pub began_at: Timestamp,
+    pub started_at: Timestamp,
     pub agent_id: String,
 }

@@ -10,47 +10,48 @@
 //! Rechecks stop once the delay reaches the monitor's interval, since scheduled checks then
 //! suffice.
 
-use super::vote::recovers;
+use super::vote::is_region_recovering;
 use super::{MonitorChanges, MonitorSnapshot, MonitorState};
-use crate::correlation::confirmation::{ASK_AGAIN_MS, RECHECK_MS};
+use crate::correlation::confirmation::{RETRY_WINDOW, MIN_RECHECK_INTERVAL};
 use crate::correlation::{Evaluation, MonitorRegion, RegionState};
-use crate::failure_rate::RateRule;
+use crate::failure_rate::FailureRateRule;
 use crate::time::{TimeDelta, Timestamp};
 use hyperverge_protocol::monitor::Kind;
 use serde::{Deserialize, Serialize};
 
-const SCATTERED_MS: TimeDelta = RECHECK_MS.saturating_mul(2);
+const FAILURE_RATE_RECHECK_INTERVAL: TimeDelta = MIN_RECHECK_INTERVAL.saturating_mul(2);
 
 /// The time of a monitor's next recheck, and the delay that was used to schedule it.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize)]
 pub struct Recheck {
     pub at: Timestamp,
-    pub pause_ms: TimeDelta,
+    #[serde(rename = "pause_ms")]
+pub delay: TimeDelta,
 }
 
 /// Whether the confirmation rate limits allow a monitor to be rechecked.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
-pub enum Rechecks {
-    Possible,
+pub enum RecheckAvailability {
+    Available,
     /// A recheck would be rejected, so no timer is set. This saves several evaluations per monitor
     /// in a large outage.
-    Refused,
+    RateLimited,
 }
 
-impl Rechecks {
+impl RecheckAvailability {
     /// Calls [`plan_recheck`] if rechecks are available, and cancels the timer otherwise.
     pub fn plan(self, snapshot: &MonitorSnapshot, changes: &mut MonitorChanges, now: Timestamp) {
         match self {
-            Self::Possible => plan_recheck(snapshot, changes, now),
-            Self::Refused => set_recheck(snapshot, changes, None),
+            Self::Available => plan_recheck(snapshot, changes, now),
+            Self::RateLimited => set_recheck(snapshot, changes, None),
         }
     }
 }
 
 #[derive(Debug, Clone, Copy)]
-enum Pace {
-    Doubling,
-    Every(TimeDelta),
+enum RecheckBackoff {
+    Exponential,
+    Fixed(TimeDelta),
 }
 
 /// Records in `changes` whether a recheck is due now, and schedules the next recheck. Pass
@@ -59,23 +60,23 @@ pub fn plan_recheck(snapshot: &MonitorSnapshot, changes: &mut MonitorChanges, no
     let Some(input) = &changes.input else { return };
     let spec = &snapshot.monitor.spec;
     let interval = TimeDelta::from_std(spec.interval.0);
-    let is_on = spec.policy.confirm && spec.kind != Kind::Heartbeat && interval > RECHECK_MS;
-    let after = |pause_ms: TimeDelta| Recheck { at: now.saturating_add(pause_ms), pause_ms };
+    let is_enabled = spec.policy.confirm && spec.kind != Kind::Heartbeat && interval > MIN_RECHECK_INTERVAL;
+    let schedule_in = |delay: TimeDelta| Recheck { at: now.saturating_add(delay), delay };
 
-    let before = snapshot.state.recheck;
-    let next = pace(snapshot, &input.evaluation, interval).filter(|_| is_on).map(|pace| {
-        let (first, longest) = match pace {
-            Pace::Doubling => (RECHECK_MS, interval),
-            Pace::Every(pause_ms) => (pause_ms, pause_ms),
+    let previous = snapshot.state.recheck;
+    let next = choose_backoff(snapshot, &input.evaluation, interval).filter(|_| is_enabled).map(|backoff| {
+        let (initial_delay, max_delay) = match backoff {
+            RecheckBackoff::Exponential => (MIN_RECHECK_INTERVAL, interval),
+            RecheckBackoff::Fixed(delay_ms) => (delay_ms, delay_ms),
         };
-        match before {
-            None => after(first),
+        match previous {
+            None => schedule_in(initial_delay),
             // Reschedule if the maximum delay has shrunk or the clock has moved backwards.
-            Some(known) if known.pause_ms > longest || known.at - now > longest => after(longest),
-            Some(known) if known.at > now || known.pause_ms >= interval => known,
-            Some(known) => {
+            Some(timer) if timer.delay > max_delay || timer.at - now > max_delay => schedule_in(max_delay),
+            Some(timer) if timer.at > now || timer.delay >= interval => timer,
+            Some(timer) => {
                 changes.is_recheck_due = true;
-                after(known.pause_ms.saturating_mul(2).min(longest))
+                schedule_in(timer.delay.saturating_mul(2).min(max_delay))
             }
         }
     });
@@ -90,32 +91,32 @@ fn set_recheck(snapshot: &MonitorSnapshot, changes: &mut MonitorChanges, next: O
     }
 }
 
-fn pace(
+fn choose_backoff(
     snapshot: &MonitorSnapshot,
     evaluation: &Evaluation,
-    interval_ms: TimeDelta,
-) -> Option<Pace> {
+    interval: TimeDelta,
+) -> Option<RecheckBackoff> {
     let monitor = &snapshot.monitor;
-    let is_outage = snapshot.incident.as_ref().is_some_and(|open| open.widest_down.is_some());
-    if is_outage && evaluation.down > 0 && !evaluation.is_rate() {
-        let is_recovering = monitor.seats.iter().any(recovers);
-        return Some(if is_recovering { Pace::Every(RECHECK_MS) } else { Pace::Doubling });
+    let is_outage = snapshot.incident.as_ref().is_some_and(|open| open.max_down_scope.is_some());
+    if is_outage && evaluation.down > 0 && !evaluation.is_failure_rate() {
+        let is_recovering = monitor.regions.iter().any(is_region_recovering);
+        return Some(if is_recovering { RecheckBackoff::Fixed(MIN_RECHECK_INTERVAL) } else { RecheckBackoff::Exponential });
     }
-    if is_outage && evaluation.is_in_doubt {
-        return Some(Pace::Every(RECHECK_MS));
+    if is_outage && evaluation.is_recovery_uncertain {
+        return Some(RecheckBackoff::Fixed(MIN_RECHECK_INTERVAL));
     }
 
-    let rule = RateRule::of(&monitor.spec, &monitor.seats).filter(|_| monitor.recent.is_watched());
-    if rule.is_some_and(|rule| monitor.recent.wants_checks(&rule)) {
-        return Some(Pace::Every(SCATTERED_MS));
+    let rule = FailureRateRule::from_regions(&monitor.spec, &monitor.regions).filter(|_| monitor.recent_checks.is_tracking());
+    if rule.is_some_and(|rule| monitor.recent_checks.needs_extra_checks(&rule)) {
+        return Some(RecheckBackoff::Fixed(FAILURE_RATE_RECHECK_INTERVAL));
     }
 
     // Monitors with short intervals need no recheck, because their next failure retries the
     // confirmation.
-    let waits = interval_ms > ASK_AGAIN_MS && monitor.seats.iter().any(has_unconfirmed_failure);
-    waits.then_some(Pace::Doubling)
+    let needs_recheck = interval > RETRY_WINDOW && monitor.regions.iter().any(has_unconfirmed_failure);
+    needs_recheck.then_some(RecheckBackoff::Exponential)
 }
 
-fn has_unconfirmed_failure(seat: &MonitorRegion) -> bool {
-    seat.row.as_ref().is_some_and(|row| row.failures > 0 && row.state != RegionState::Down)
+fn has_unconfirmed_failure(region: &MonitorRegion) -> bool {
+    region.row.as_ref().is_some_and(|row| row.failures > 0 && row.state != RegionState::Down)
 }

@@ -4,15 +4,15 @@
 //! interval. Without a delay, warnings and verdict history would be redone after each region
 //! changes.
 
-use super::evaluate::begins_to_fail;
-use super::vote::recovers;
-use super::{MonitorChanges, WatchedMonitor};
+use super::evaluate::is_starting_to_fail;
+use super::vote::is_region_recovering;
+use super::{MonitorChanges, MonitorWithRegions};
 use crate::correlation::Verdict;
 use crate::incident::EventKind;
 use crate::time::{TimeDelta, Timestamp};
 
 /// Maximum time to wait for the remaining regions to change state.
-const LONGEST_SPREAD_MS: TimeDelta = TimeDelta::from_mins(5);
+const MAX_REGION_WAIT: TimeDelta = TimeDelta::from_mins(5);
 
 /// Returns the time by which the other regions should have changed state, if a failure or recovery
 /// is spreading.
@@ -20,13 +20,13 @@ const LONGEST_SPREAD_MS: TimeDelta = TimeDelta::from_mins(5);
 /// Also delays the notification for a new incident below the quorum until that time. Outage
 /// notifications are never delayed.
 pub fn wait_for_regions(
-    monitor: &WatchedMonitor,
+    monitor: &MonitorWithRegions,
     changes: &mut MonitorChanges,
     now: Timestamp,
 ) -> Option<Timestamp> {
-    let interval_ms = TimeDelta::from_std(monitor.spec.interval.0);
-    let until = now + interval_ms.min(LONGEST_SPREAD_MS);
-    let is_spreading = begins_to_fail(monitor);
+    let interval = TimeDelta::from_std(monitor.spec.interval.0);
+    let until = now + interval.min(MAX_REGION_WAIT);
+    let is_spreading = is_starting_to_fail(monitor);
     if let Some(change) = &mut changes.change
         && is_spreading
         && (change.kind(), change.verdict) == (EventKind::Opened, Verdict::Up)
@@ -34,5 +34,5 @@ pub fn wait_for_regions(
     {
         intent.due_at = intent.due_at.max(until);
     }
-    (is_spreading || monitor.seats.iter().any(recovers)).then_some(until)
+    (is_spreading || monitor.regions.iter().any(is_region_recovering)).then_some(until)
 }

@@ -4,7 +4,7 @@
 use super::restart::is_restarting;
 use super::{MonitorSnapshot, MonitorState};
 use crate::correlation::{Evaluation, RegionState, RegionView, Verdict};
-use crate::incident::Open;
+use crate::incident::OpenIncident;
 use crate::time::Timestamp;
 
 /// Returns the monitor's state after applying `evaluation`.
@@ -14,38 +14,38 @@ pub(super) fn next_state(
     now: Timestamp,
 ) -> MonitorState {
     let MonitorSnapshot { monitor, state, incident, .. } = snapshot;
-    if state.verdict.gravity() > 0 && is_restarting(monitor, evaluation, now) {
+    if state.verdict.severity_rank() > 0 && is_restarting(monitor, evaluation, now) {
         return state.clone();
     }
 
     let (verdict, scope) = (evaluation.verdict, evaluation.scope);
-    let since = since(state, evaluation, now);
-    let outage = incident.as_ref().filter(|open| open.widest_down.is_some());
+    let since = verdict_since(state, evaluation, now);
+    let outage = incident.as_ref().filter(|open| open.max_down_scope.is_some());
     let recovered_at = outage.filter(|_| verdict != Verdict::Down).and_then(|open| {
-        if evaluation.is_rate() && !open.is_above_warning {
+        if evaluation.is_failure_rate() && !open.has_open_warning {
             return None;
         }
-        if open.is_rate() {
+        if open.is_failure_rate() {
             return (verdict == Verdict::Up).then_some(since);
         }
-        let first_good = || recovery(open, evaluation, now);
+        let first_recovery = || first_recovery_time(open, evaluation, now);
         match state.verdict {
-            Verdict::Down => first_good().map(|_| since),
-            _ => state.recovered_at.or_else(first_good),
+            Verdict::Down => first_recovery().map(|_| since),
+            _ => state.recovered_at.or_else(first_recovery),
         }
     });
     MonitorState { verdict, scope, since, recovered_at, ..state.clone() }
 }
 
-fn since(state: &MonitorState, evaluation: &Evaluation, now: Timestamp) -> Timestamp {
+fn verdict_since(state: &MonitorState, evaluation: &Evaluation, now: Timestamp) -> Timestamp {
     if state.verdict == evaluation.verdict {
         return state.since;
     }
-    if evaluation.verdict.gravity() > state.verdict.gravity() {
+    if evaluation.verdict.severity_rank() > state.verdict.severity_rank() {
         return evaluation.since.unwrap_or(now).max(state.since);
     }
     // When the verdict improves, never backdate it into the period covered by the worse verdict.
-    let since = evaluation.since.max(evaluation.end_of(state.verdict));
+    let since = evaluation.since.max(evaluation.verdict_ended_at(state.verdict));
     since.filter(|since| *since > state.since).unwrap_or(now.max(state.since))
 }
 
@@ -53,18 +53,18 @@ fn since(state: &MonitorState, evaluation: &Evaluation, now: Timestamp) -> Times
 ///
 /// Returns `None` if the outage may be ongoing, because regions that were down and now lack data
 /// could still complete a quorum.
-fn recovery(open: &Open, evaluation: &Evaluation, now: Timestamp) -> Option<Timestamp> {
+fn first_recovery_time(open: &OpenIncident, evaluation: &Evaluation, now: Timestamp) -> Option<Timestamp> {
     let was_down = |region: &&RegionView| {
-        let mut before = open.regions.iter();
-        before.any(|one| one.region == region.region && one.state == RegionState::Down)
+        let mut incident_regions = open.regions.iter();
+        incident_regions.any(|previous| previous.region == region.region && previous.state == RegionState::Down)
     };
-    let unseen = evaluation.of(RegionState::Unknown).filter(was_down).count();
-    let may_go_on = evaluation.down as usize + unseen >= evaluation.needed as usize;
+    let down_without_data = evaluation.regions_in(RegionState::Unknown).filter(was_down).count();
+    let may_be_ongoing = evaluation.down as usize + down_without_data >= evaluation.quorum as usize;
 
-    let recovered = evaluation.of(RegionState::Up).chain(evaluation.of(RegionState::Degraded));
+    let recovered = evaluation.regions_in(RegionState::Up).chain(evaluation.regions_in(RegionState::Degraded));
     let first = recovered.filter(was_down).map(|region| region.since.unwrap_or(now)).min();
     match evaluation.verdict {
-        Verdict::Unknown if may_go_on => None,
+        Verdict::Unknown if may_be_ongoing => None,
         Verdict::Unknown => first,
         _ => first.or(Some(now)),
     }

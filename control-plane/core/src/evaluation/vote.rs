@@ -1,56 +1,56 @@
 //! Computes a monitor's verdict from its regions and its previous verdict.
 
-use super::WatchedMonitor;
+use super::MonitorWithRegions;
 use crate::correlation::{
-    Evaluation, MonitorRegion, RegionRate, RegionState, RegionView, Thresholds, Verdict,
+    Evaluation, MonitorRegion, RegionFailureRate, RegionState, RegionView, Thresholds, Verdict,
     evaluate_votes, last_observation, view,
 };
 use crate::time::Timestamp;
 use hyperverge_protocol::monitor::{Kind, MonitorSpec, Quorum};
 use hyperverge_protocol::outcome::Reason;
 
-impl WatchedMonitor {
+impl MonitorWithRegions {
     /// Evaluates the monitor's regions at `now`, given the `previous` verdict.
-    pub fn vote(&self, now: Timestamp, before: Verdict) -> Evaluation {
-        vote(&self.seats, &self.spec, before, now)
+    pub fn compute_verdict(&self, now: Timestamp, previous: Verdict) -> Evaluation {
+        compute_verdict(&self.regions, &self.spec, previous, now)
     }
 
     /// Returns the verdict to use for notifications, which is `unknown` if the result depends on
     /// regions that are still recovering.
-    pub fn present_verdict(&self, now: Timestamp) -> Verdict {
-        let kept = self.vote(now, Verdict::Down).verdict;
-        if kept == self.vote(now, Verdict::Up).verdict { kept } else { Verdict::Unknown }
+    pub fn current_verdict(&self, now: Timestamp) -> Verdict {
+        let verdict = self.compute_verdict(now, Verdict::Down).verdict;
+        if verdict == self.compute_verdict(now, Verdict::Up).verdict { verdict } else { Verdict::Unknown }
     }
 
     /// Returns the latest time at or after which a quorum of regions started a failed check.
     ///
     /// Returns `None` if the verdict is due to a failure rate, because the latest checks may have
     /// passed.
-    pub fn failed_at(&self, now: Timestamp) -> Option<Timestamp> {
-        let evaluation = self.vote(now, Verdict::Down);
-        let rows = self.seats.iter().filter_map(|seat| seat.row.as_ref());
+    pub fn quorum_failed_at(&self, now: Timestamp) -> Option<Timestamp> {
+        let evaluation = self.compute_verdict(now, Verdict::Down);
+        let rows = self.regions.iter().filter_map(|region| region.row.as_ref());
         let mut times: Vec<Timestamp> =
             rows.filter(|row| row.failures > 0).filter_map(|row| row.observed_at).collect();
         times.sort_unstable_by_key(|at| std::cmp::Reverse(*at));
-        let at = times.get(evaluation.needed.saturating_sub(1) as usize).copied();
-        (!evaluation.is_rate()).then(|| at.unwrap_or(Timestamp::UNIX_EPOCH))
+        let at = times.get(evaluation.quorum.saturating_sub(1) as usize).copied();
+        (!evaluation.is_failure_rate()).then(|| at.unwrap_or(Timestamp::UNIX_EPOCH))
     }
 
     /// Returns when any region last observed the target to be healthy.
-    pub fn seen_healthy_at(&self, now: Timestamp) -> Option<Timestamp> {
-        let stale_after_ms = Thresholds::of(&self.spec).stale_after_ms;
-        let seats = self.seats.iter();
-        let seen = seats.filter_map(|seat| last_observation(seat, stale_after_ms, now));
-        seen.filter(|observation| observation.failing_since.is_none())
+    pub fn last_healthy_at(&self, now: Timestamp) -> Option<Timestamp> {
+        let stale_after_ms = Thresholds::from_spec(&self.spec).stale_after;
+        let regions = self.regions.iter();
+        let observations = regions.filter_map(|region| last_observation(region, stale_after_ms, now));
+        observations.filter(|observation| observation.failing_since.is_none())
             .map(|observation| observation.at)
             .max()
     }
 
     /// Returns when results started to go missing, given that the verdict became unknown at
     /// `since`. This is never before the first check was due.
-    pub(super) fn missing_since(&self, since: Timestamp) -> Timestamp {
-        let held = self.seats.iter().filter_map(|seat| seat.held.as_ref());
-        held.map(|held| held.slots.due(held.first_slot)).fold(since, Timestamp::max)
+    pub(super) fn results_missing_since(&self, since: Timestamp) -> Timestamp {
+        let assignments = self.regions.iter().filter_map(|region| region.assignment.as_ref());
+        assignments.map(|assignment| assignment.slots.due_at(assignment.first_slot)).fold(since, Timestamp::max)
     }
 }
 
@@ -58,72 +58,72 @@ impl WatchedMonitor {
 ///
 /// A region counts as down until it passes `recover_after` checks. This can extend the `previous`
 /// verdict, but never causes a worse verdict.
-pub fn vote(
-    seats: &[MonitorRegion],
+pub fn compute_verdict(
+    regions: &[MonitorRegion],
     spec: &MonitorSpec,
-    before: Verdict,
+    previous: Verdict,
     now: Timestamp,
 ) -> Evaluation {
-    let evaluation = count(seats, spec, before, now);
+    let evaluation = tally_votes(regions, spec, previous, now);
     let is_down =
-        |seat: &&MonitorRegion| evaluation.of(RegionState::Down).any(|it| it.region == seat.region);
-    let rows = seats.iter().filter(is_down).filter_map(|seat| seat.row.as_ref());
+        |region: &&MonitorRegion| evaluation.regions_in(RegionState::Down).any(|view| view.region == region.region);
+    let rows = regions.iter().filter(is_down).filter_map(|region| region.row.as_ref());
     let failures = rows.filter(|row| row.failures > 0).filter_map(|row| row.observed_at);
-    let failed_at = (evaluation.verdict != Verdict::Down).then(|| failures.max()).flatten();
+    let last_failed_at = (evaluation.verdict != Verdict::Down).then(|| failures.max()).flatten();
 
-    let is_in_doubt = seats.iter().any(|seat| seat.rate == Some(RegionRate::InDoubt));
-    let percent = seats.iter().find_map(|seat| match seat.rate {
-        Some(RegionRate::Failing { percent, .. }) => Some(percent),
+    let is_recovery_uncertain = regions.iter().any(|region| region.failure_rate == Some(RegionFailureRate::Suspected));
+    let failure_percent = regions.iter().find_map(|region| match region.failure_rate {
+        Some(RegionFailureRate::Failing { percent, .. }) => Some(percent),
         _ => None,
     });
 
     Evaluation {
-        percent,
-        failed_at,
-        slow_at: slow_at(seats, spec, &evaluation),
-        is_in_doubt,
+        failure_percent,
+        last_failed_at,
+        last_slow_at: last_slow_at(regions, spec, &evaluation),
+        is_recovery_uncertain,
         ..evaluation
     }
 }
 
-fn slow_at(
-    seats: &[MonitorRegion],
+fn last_slow_at(
+    regions: &[MonitorRegion],
     spec: &MonitorSpec,
     evaluation: &Evaluation,
 ) -> Option<Timestamp> {
-    let is_slow = |it: &&RegionView| it.reason == Some(Reason::Latency.as_str());
-    let slow = evaluation.of(RegionState::Degraded).filter(is_slow);
+    let is_slow = |view: &&RegionView| view.reason == Some(Reason::Latency.as_str());
+    let slow = evaluation.regions_in(RegionState::Degraded).filter(is_slow);
     let rows =
-        slow.filter_map(|it| seats.iter().find(|seat| seat.region == it.region)?.row.as_ref());
-    let newest = rows.filter(|row| (row.successes, row.failures) == (0, 0));
+        slow.filter_map(|view| regions.iter().find(|region| region.region == view.region)?.row.as_ref());
+    let still_slow = rows.filter(|row| (row.successes, row.failures) == (0, 0));
     // Ignore a single slow check after a gap in the data. It decides the region's state on its own,
     // but first checks are often slow.
-    let newest = newest.filter(|row| row.observed_at > row.since || spec.policy.fail_after <= 1);
-    newest.filter_map(|row| row.observed_at).max().filter(|_| evaluation.verdict == Verdict::Up)
+    let confirmed = still_slow.filter(|row| row.observed_at > row.since || spec.policy.fail_after <= 1);
+    confirmed.filter_map(|row| row.observed_at).max().filter(|_| evaluation.verdict == Verdict::Up)
 }
 
-fn count(
-    seats: &[MonitorRegion],
+fn tally_votes(
+    regions: &[MonitorRegion],
     spec: &MonitorSpec,
-    before: Verdict,
+    previous: Verdict,
     now: Timestamp,
 ) -> Evaluation {
-    let stale_after_ms = Thresholds::of(spec).stale_after_ms;
+    let stale_after_ms = Thresholds::from_spec(spec).stale_after;
     // A heartbeat monitor has a single region, which represents its job.
     let quorum = if spec.kind == Kind::Heartbeat { Quorum::Any } else { spec.policy.quorum };
-    let votes = || seats.iter().map(|seat| seat.no_vote.is_none());
-    let views = seats.iter().map(|seat| view(seat, stale_after_ms, now));
-    let kept = evaluate_votes(views.zip(votes()), quorum);
-    if !seats.iter().any(recovers) {
-        return kept;
+    let votes = || regions.iter().map(|region| region.vote_exclusion.is_none());
+    let views = regions.iter().map(|region| view(region, stale_after_ms, now));
+    let pessimistic = evaluate_votes(views.zip(votes()), quorum);
+    if !regions.iter().any(is_region_recovering) {
+        return pessimistic;
     }
 
-    let present = seats.iter().map(|seat| {
-        let view = view(seat, stale_after_ms, now);
-        if !recovers(seat) || !matches!(view.state, RegionState::Down | RegionState::Degraded) {
+    let optimistic_views = regions.iter().map(|region| {
+        let view = view(region, stale_after_ms, now);
+        if !is_region_recovering(region) || !matches!(view.state, RegionState::Down | RegionState::Degraded) {
             return view;
         }
-        let since = seat.row.as_ref().and_then(|row| row.streak_began);
+        let since = region.row.as_ref().and_then(|row| row.streak_started_at);
         RegionView {
             state: RegionState::Up,
             since,
@@ -133,20 +133,20 @@ fn count(
             ..view
         }
     });
-    let present = evaluate_votes(present.zip(votes()), quorum);
+    let optimistic = evaluate_votes(optimistic_views.zip(votes()), quorum);
 
-    let makes_more = kept.verdict.gravity() > before.gravity().max(present.verdict.gravity());
-    let is_as_grave = present.verdict.gravity() > 0 && present.verdict == kept.verdict;
-    match makes_more || is_as_grave {
-        true => present,
+    let would_escalate = pessimistic.verdict.severity_rank() > previous.severity_rank().max(optimistic.verdict.severity_rank());
+    let is_equally_severe = optimistic.verdict.severity_rank() > 0 && optimistic.verdict == pessimistic.verdict;
+    match would_escalate || is_equally_severe {
+        true => optimistic,
         false => {
-            Evaluation { is_prolonged: kept.verdict.gravity() > present.verdict.gravity(), ..kept }
+            Evaluation { is_recovering: pessimistic.verdict.severity_rank() > optimistic.verdict.severity_rank(), ..pessimistic }
         }
     }
 }
 
 /// Returns `true` if the region's latest checks passed, but not yet enough of them to be up.
-pub(super) fn recovers(seat: &MonitorRegion) -> bool {
-    !matches!(seat.rate, Some(RegionRate::Failing { .. }))
-        && seat.row.as_ref().is_some_and(|row| row.successes > 0 && row.state != RegionState::Up)
+pub(super) fn is_region_recovering(region: &MonitorRegion) -> bool {
+    !matches!(region.failure_rate, Some(RegionFailureRate::Failing { .. }))
+        && region.row.as_ref().is_some_and(|row| row.successes > 0 && row.state != RegionState::Up)
 }

@@ -1,6 +1,6 @@
 //! Replays a stored decision with the current planner.
 
-use super::planners::{self, Answer};
+use super::planners::{self, PlannerOutput};
 use crate::correlation::{Scope, Verdict};
 use crate::incident::{Change, EventKind, Input};
 use crate::time::Timestamp;
@@ -9,7 +9,7 @@ use serde_json::Value;
 
 /// A stored event from an incident's timeline.
 #[derive(Debug, Clone, Copy)]
-pub struct Stored<'a> {
+pub struct StoredDecision<'a> {
     pub kind: &'a str,
     pub at: Timestamp,
     pub verdict: Verdict,
@@ -24,7 +24,7 @@ pub struct Stored<'a> {
 
 /// How the current planner's decision compares with the stored decision.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
-pub enum Replayed {
+pub enum ReplayOutcome {
     /// The current planner makes the same decision.
     Same,
     Different,
@@ -32,111 +32,111 @@ pub enum Replayed {
     Unknown,
     /// No planner was involved, because the event was a user action or a consequence of another
     /// decision.
-    Nobody,
+    NotApplicable,
 }
 words!(
     /// Whether the current version makes the same decision from the stored evidence.
-    Replayed as ReplayResult,
+    ReplayOutcome as ReplayResult,
     "result of a replay",
     Same = "same",
     Different = "different",
     Unknown = "unknown",
-    Nobody = "nobody"
+    NotApplicable = "nobody"
 );
 
 /// The result of [`replay_decision`].
 #[derive(Debug, Clone, PartialEq, Eq)]
-pub struct Decided {
-    pub result: Replayed,
+pub struct DecisionReplay {
+    pub result: ReplayOutcome,
     /// Describes the differences, or why the decision couldn't be replayed.
-    pub with: Vec<String>,
+    pub notes: Vec<String>,
 }
 
 /// Extracts the monitor incident planner's input from stored evidence, if present.
-pub fn asked(evidence: &Value) -> Option<Input> {
-    planners::read(evidence.get("input")?)
+pub fn stored_planner_input(evidence: &Value) -> Option<Input> {
+    planners::parse_evidence(evidence.get("input")?)
 }
 
 /// Runs the current planner on the stored input, and compares the result with the stored decision.
-pub fn decided_again(stored: &Stored<'_>) -> Decided {
+pub fn replay_decision(stored: &StoredDecision<'_>) -> DecisionReplay {
     match stored.kind.parse() {
         Ok(EventKind::Acknowledged | EventKind::Unacknowledged | EventKind::Comment) => {
-            nobody("a person did it")
+            not_applicable("a person did it")
         }
         Ok(EventKind::Paged | EventKind::Delayed | EventKind::Grouped)
             if stored.evidence.get("plan").is_some() =>
         {
-            classify_output(stored, planners::paging(stored.evidence, stored.at))
+            classify_output(stored, planners::replay_paging(stored.evidence, stored.at))
         }
-        Ok(EventKind::Paged | EventKind::Grouped) => nobody("it follows from another decision"),
+        Ok(EventKind::Paged | EventKind::Grouped) => not_applicable("it follows from another decision"),
         Ok(_)
             if ["channels", "acknowledgement"]
                 .iter()
-                .any(|it| stored.evidence.get(it).is_some()) =>
+                .any(|key| stored.evidence.get(key).is_some()) =>
         {
-            nobody("it follows from another decision")
+            not_applicable("it follows from another decision")
         }
         Ok(_) if stored.evidence.pointer("/input/recorded").is_some() => {
-            nobody("it follows from the history of the checks")
+            not_applicable("it follows from the history of the checks")
         }
         Ok(_) => {
-            let Some(input) = stored.evidence.get("input") else { return unknown(UNKNOWN) };
-            classify_output(stored, planners::change(input, stored))
+            let Some(input) = stored.evidence.get("input") else { return unknown(UNKNOWN_EVIDENCE) };
+            classify_output(stored, planners::replay_change(input, stored))
         }
         Err(_) => unknown("this version does not know such an event"),
     }
 }
 
-const UNKNOWN: &str = "unknown evidence";
+const UNKNOWN_EVIDENCE: &str = "unknown evidence";
 
-fn classify_output(stored: &Stored<'_>, output: Answer) -> Decided {
+fn classify_output(stored: &StoredDecision<'_>, output: PlannerOutput) -> DecisionReplay {
     let different =
-        |with: &str| Decided { result: Replayed::Different, with: vec![with.to_owned()] };
+        |note: &str| DecisionReplay { result: ReplayOutcome::Different, notes: vec![note.to_owned()] };
     match output {
-        Answer::Same => Decided { result: Replayed::Same, with: Vec::new() },
-        Answer::Changes(change) => compare(stored, &change),
-        Answer::Otherwise(why) => different(why),
-        Answer::Nothing => different("this version would change nothing"),
-        Answer::LeftOut(count) => {
+        PlannerOutput::Same => DecisionReplay { result: ReplayOutcome::Same, notes: Vec::new() },
+        PlannerOutput::Change(change) => compare(stored, &change),
+        PlannerOutput::Different(reason) => different(reason),
+        PlannerOutput::NoChange => different("this version would change nothing"),
+        PlannerOutput::Truncated(count) => {
             unknown(&format!("{count} related incidents or agents are not stored"))
         }
-        Answer::Unreadable => unknown(UNKNOWN),
+        PlannerOutput::Unreadable => unknown(UNKNOWN_EVIDENCE),
     }
 }
 
-fn compare(stored: &Stored<'_>, change: &Change) -> Decided {
+fn compare(stored: &StoredDecision<'_>, change: &Change) -> DecisionReplay {
     let reasons = stored.evidence.get("reasons").cloned();
-    let then_reasons: Option<Vec<String>> =
+    let stored_reasons: Option<Vec<String>> =
         reasons.and_then(|reasons| serde_json::from_value(reasons).ok());
-    let now_reasons = then_reasons.as_ref().map(|_| change.reasons.join("; "));
+    let replayed_reasons = stored_reasons.as_ref().map(|_| change.reasons.join("; "));
 
-    let decided = [
+    let decision_fields = [
         ("kind", Some(stored.kind.to_owned()), Some(change.kind().to_string())),
         ("verdict", Some(stored.verdict.to_string()), Some(change.verdict.to_string())),
         ("scope", Some(stored.scope.to_string()), Some(change.scope.to_string())),
     ];
     // Differences in wording don't affect the result, because a later version may phrase the same
     // decision differently.
-    let worded = [
+    let text_fields = [
         ("summary", Some(stored.summary.to_owned()), Some(change.summary.clone())),
-        ("reasons", then_reasons.map(|reasons| reasons.join("; ")), now_reasons),
+        ("reasons", stored_reasons.map(|reasons| reasons.join("; ")), replayed_reasons),
     ];
 
-    let differs = |(what, then, now): (&str, Option<String>, Option<String>)| {
-        let said = |text: Option<String>| text.unwrap_or_else(|| "nothing".to_owned());
-        (then != now).then(|| format!("{what}: {} then, {} now", said(then), said(now)))
+    let describe_difference = |(field, old, new): (&str, Option<String>, Option<String>)| {
+        let display = |text: Option<String>| text.unwrap_or_else(|| "nothing".to_owned());
+        (old != new).then(|| format!("{field}: {} then, {} now", display(old), display(new)))
     };
 
-    let mut with: Vec<String> = decided.into_iter().filter_map(differs).collect();
-    let result = if with.is_empty() { Replayed::Same } else { Replayed::Different };
-    with.extend(worded.into_iter().filter_map(differs));
-    Decided { result, with }
+    let mut notes: Vec<String> = decision_fields.into_iter().filter_map(describe_difference).collect();
+    let result = if notes.is_empty() { ReplayOutcome::Same } else { ReplayOutcome::Different };
+    notes.extend(text_fields.into_iter().filter_map(describe_difference));
+    DecisionReplay { result, notes }
 }
 
-fn nobody(why: &str) -> Decided {
-    Decided { result: Replayed::Nobody, with: vec![why.to_owned()] }
+fn not_applicable(reason: &str) -> DecisionReplay {
+    DecisionReplay { result: ReplayOutcome::NotApplicable, notes: vec![reason.to_owned()] }
 }
 
-fn unknown(why: &str) -> Decided {
-    Decided { result: Replayed::Unknown, with: vec![why.to_owned()] }
+fn unknown(reason: &str) -> DecisionReplay {
+    DecisionReplay { result: ReplayOutcome::Unknown, notes: vec![reason.to_owned()] }
 }

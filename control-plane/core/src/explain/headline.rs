@@ -2,7 +2,7 @@
 
 use crate::notification::DeliveryState;
 use crate::time::{TimeDelta, Timestamp};
-use crate::time_text::{elapsed, utc};
+use crate::time_text::{format_elapsed, format_utc};
 
 /// The facts that make up an incident's headline.
 #[derive(Debug, Clone)]
@@ -13,76 +13,76 @@ pub struct HeadlineInput<'a> {
     pub opened_at: Timestamp,
     pub resolved_at: Option<Timestamp>,
     /// Describes the region counts at the incident's worst verdict, if any.
-    pub arithmetic: Option<String>,
+    pub vote_summary: Option<String>,
     /// The delivery status of each notification that announced the incident.
-    pub notices: &'a [NoticeStands<'a>],
+    pub notices: &'a [NoticeStatus<'a>],
     /// Why no notification, or only a low-priority notification, was sent, if known.
-    pub nobody: Option<&'a str>,
+    pub not_notified_reason: Option<&'a str>,
 }
 
 /// The delivery status of a notification that announced an incident.
 #[derive(Debug, Clone, Copy)]
-pub struct NoticeStands<'a> {
+pub struct NoticeStatus<'a> {
     /// The channel's name.
     pub channel: &'a str,
     pub state: DeliveryState,
-    pub made_at: Timestamp,
+    pub created_at: Timestamp,
     pub settled_at: Option<Timestamp>,
     pub last_error: Option<&'a str>,
     /// The name of the group's lead, if the incident was announced as part of a group.
-    pub through: Option<&'a str>,
+    pub group_lead: Option<&'a str>,
     /// Whether the notification was low priority, because fewer regions than the quorum were down.
-    pub quiet: bool,
+    pub is_low_priority: bool,
 }
 
 /// Describes what is failing, since when, how the verdict was reached and who was notified.
 pub fn incident_headline(input: &HeadlineInput<'_>) -> String {
-    let known = match input.started_at - input.opened_at {
+    let detection = match input.started_at - input.opened_at {
         before if before > TimeDelta::ZERO => {
-            format!("had failed below its quorum for {}", elapsed(before))
+            format!("had failed below its quorum for {}", format_elapsed(before))
         }
-        after => format!("was detected {} later", elapsed(TimeDelta::ZERO.saturating_sub(after))),
+        after => format!("was detected {} later", format_elapsed(TimeDelta::ZERO.saturating_sub(after))),
     };
 
-    let mut said = format!(
-        "{}; it began at {} and {known}",
+    let mut headline = format!(
+        "{}; it began at {} and {detection}",
         input.summary.trim_end_matches('.'),
-        utc(input.started_at)
+        format_utc(input.started_at)
     );
-    if let Some(arithmetic) = &input.arithmetic {
-        said.push_str(&format!("; at its worst {arithmetic}"));
+    if let Some(vote_summary) = &input.vote_summary {
+        headline.push_str(&format!("; at its worst {vote_summary}"));
     }
-    said.push_str("; ");
-    said.push_str(&notifications(input));
+    headline.push_str("; ");
+    headline.push_str(&describe_notifications(input));
     if let Some(resolved_at) = input.resolved_at {
-        said.push_str(&format!("; it was over at {}", utc(resolved_at)));
+        headline.push_str(&format!("; it was over at {}", format_utc(resolved_at)));
     }
-    said.push('.');
-    said
+    headline.push('.');
+    headline
 }
 
-fn notifications(input: &HeadlineInput<'_>) -> String {
+fn describe_notifications(input: &HeadlineInput<'_>) -> String {
     if input.notices.is_empty() {
-        let why = input.nobody.map(|why| format!(" ({why})")).unwrap_or_default();
-        return format!("nobody was notified{why}");
+        let reason = input.not_notified_reason.map(|reason| format!(" ({reason})")).unwrap_or_default();
+        return format!("nobody was notified{reason}");
     }
 
-    let one = |notice: &NoticeStands<'_>| {
+    let describe = |notice: &NoticeStatus<'_>| {
         let channel = notice.channel;
-        let with = notice.through.map(|lead| format!(" with {lead}")).unwrap_or_default();
+        let with_lead = notice.group_lead.map(|lead| format!(" with {lead}")).unwrap_or_default();
         match notice.state {
             DeliveryState::Delivered => {
-                let took = notice.settled_at.unwrap_or(notice.made_at) - input.started_at;
-                match notice.through {
-                    Some(lead) if took < TimeDelta::ZERO => {
+                let delay = notice.settled_at.unwrap_or(notice.created_at) - input.started_at;
+                match notice.group_lead {
+                    Some(lead) if delay < TimeDelta::ZERO => {
                         format!("{channel} was notified of {lead} before it began")
                     }
-                    _ => format!("{channel} was notified{with} {} after it began", elapsed(took)),
+                    _ => format!("{channel} was notified{with_lead} {} after it began", format_elapsed(delay)),
                 }
             }
             DeliveryState::Pending => match notice.last_error {
-                Some(error) => format!("{channel} has not been notified{with} yet ({error})"),
-                None => format!("{channel} is being notified{with}"),
+                Some(error) => format!("{channel} has not been notified{with_lead} yet ({error})"),
+                None => format!("{channel} is being notified{with_lead}"),
             },
             DeliveryState::Dead => {
                 let error = notice.last_error.unwrap_or("it accepted no notification");
@@ -94,9 +94,9 @@ fn notifications(input: &HeadlineInput<'_>) -> String {
         }
     };
 
-    let mut said = input.notices.iter().map(one).collect::<Vec<_>>().join(", ");
-    if let Some(why) = input.nobody.filter(|_| input.notices.iter().all(|notice| notice.quiet)) {
-        said.push_str(&format!("; nobody was notified that it was down ({why})"));
+    let mut description = input.notices.iter().map(describe).collect::<Vec<_>>().join(", ");
+    if let Some(reason) = input.not_notified_reason.filter(|_| input.notices.iter().all(|notice| notice.is_low_priority)) {
+        description.push_str(&format!("; nobody was notified that it was down ({reason})"));
     }
-    said
+    description
 }

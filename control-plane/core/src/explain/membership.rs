@@ -23,8 +23,8 @@ words!(
 
 /// Describes how users were notified of an incident with the given `role`. `lead` is the name of
 /// the group's lead subject.
-pub fn membership_clause(role: Role, lead: &str, paged: bool) -> String {
-    match (role, paged) {
+pub fn membership_clause(role: Role, lead: &str, was_notified: bool) -> String {
+    match (role, was_notified) {
         (Role::Lead, true) => "its notifications include the whole group".to_owned(),
         (Role::Member, true) => {
             format!("notified with {lead}; its end is reported when the whole group is over")

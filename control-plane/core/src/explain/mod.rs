@@ -18,8 +18,8 @@ mod moment;
 mod planners;
 mod votes;
 
-pub use decision::{Decided, Replayed, Stored, asked, decided_again};
-pub use headline::{HeadlineInput, NoticeStands, incident_headline};
+pub use decision::{DecisionReplay, ReplayOutcome, StoredDecision, stored_planner_input, replay_decision};
+pub use headline::{HeadlineInput, NoticeStatus, incident_headline};
 pub use membership::{Role, membership_clause};
-pub use moment::{At, NotificationState, why_at};
-pub use votes::{Vote, votes};
+pub use moment::{MonitorAtTime, NotificationState, explain_notification_state};
+pub use votes::{Vote, explain_votes};

@@ -4,13 +4,13 @@
 //! serialised input with each decision, then deserialise it here and return the planner's current
 //! decision.
 
-use super::Stored;
+use super::StoredDecision;
 use crate::ids::RegionId;
-use crate::incident::{Change, Ending, Input, Open, end, fleet, follow, plan};
-use crate::liveness::{self, SilentRegion};
+use crate::incident::{Change, ClosureReason, Input, OpenIncident, close_unrecovered, fleet, reconcile, plan};
+use crate::liveness::{self, OfflineRegion};
 use crate::subject::SubjectKind;
 use crate::time::{TimeDelta, Timestamp};
-use crate::vantage::{self, Fault, distrusted, trusted};
+use crate::vantage::{self, AgentFault, distrusted_condition, trusted_condition};
 use serde::Deserialize;
 use serde::de::DeserializeOwned;
 use serde_json::Value;
@@ -18,176 +18,181 @@ use std::collections::BTreeMap;
 
 /// The result of rerunning a planner on stored evidence.
 #[derive(Debug)]
-pub(super) enum Answer {
+pub(super) enum PlannerOutput {
     Same,
     /// The planner produced a change, which the caller must compare with the stored event.
-    Changes(Box<Change>),
-    Otherwise(&'static str),
+    Change(Box<Change>),
+    Different(&'static str),
     /// The planner produced no change.
-    Nothing,
+    NoChange,
     /// The result is inconclusive, because the evidence omits this many related incidents or
     /// agents.
-    LeftOut(usize),
+    Truncated(usize),
     /// This version cannot read the evidence.
     Unreadable,
 }
 
-pub(super) fn read<T: DeserializeOwned>(evidence: &Value) -> Option<T> {
+pub(super) fn parse_evidence<T: DeserializeOwned>(evidence: &Value) -> Option<T> {
     serde_json::from_value(evidence.clone()).ok()
 }
 
 /// The evidence stored with a notification decision.
 #[derive(Debug, Deserialize)]
-struct Judged {
+struct PagingEvidence {
     input: crate::paging::Input,
     plan: crate::paging::Plan,
     #[serde(default)]
-    left_out: usize,
+    #[serde(rename = "left_out")]
+omitted: usize,
 }
 
 /// Replays a notification decision.
-pub(super) fn paging(evidence: &Value, at: Timestamp) -> Answer {
-    let Some(Judged { input, plan: then, left_out }) = read(evidence) else {
-        return Answer::Unreadable;
+pub(super) fn replay_paging(evidence: &Value, at: Timestamp) -> PlannerOutput {
+    let Some(PagingEvidence { input, plan: stored_plan, omitted }) = parse_evidence(evidence) else {
+        return PlannerOutput::Unreadable;
     };
-    if then.is_empty() {
-        return Answer::Unreadable;
+    if stored_plan.is_empty() {
+        return PlannerOutput::Unreadable;
     }
-    match crate::paging::plan(&input, at).has(&then, left_out > 0) {
-        true => Answer::Same,
-        false if left_out > 0 => Answer::LeftOut(left_out),
-        false => Answer::Otherwise("this version would notify, group or suppress differently"),
+    match crate::paging::plan(&input, at).includes(&stored_plan, omitted > 0) {
+        true => PlannerOutput::Same,
+        false if omitted > 0 => PlannerOutput::Truncated(omitted),
+        false => PlannerOutput::Different("this version would notify, group or suppress differently"),
     }
 }
 
 /// Replays the decision behind an incident change.
-pub(super) fn change(input: &Value, stored: &Stored<'_>) -> Answer {
-    let Stored { subject, at, .. } = *stored;
-    if let Some(input) = read::<Input>(input) {
-        return plan(&input, at).change.map_or(Answer::Nothing, changes);
+pub(super) fn replay_change(input: &Value, stored: &StoredDecision<'_>) -> PlannerOutput {
+    let StoredDecision { subject, at, .. } = *stored;
+    if let Some(input) = parse_evidence::<Input>(input) {
+        return plan(&input, at).change.map_or(PlannerOutput::NoChange, change_output);
     }
-    if let Some(Ended { name, labels, open, ending }) = read(input) {
+    if let Some(ClosureEvidence { name, labels, open, ending }) = parse_evidence(input) {
         let name = name.as_deref().unwrap_or(subject);
-        return given(end(name, &labels, &open, ending, at), 0);
+        return to_output(close_unrecovered(name, &labels, &open, ending, at), 0);
     }
-    if let Some(compared) = read::<Compared>(input) {
-        return compared.again(stored);
+    if let Some(evidence) = parse_evidence::<TrustEvidence>(input) {
+        return evidence.replay(stored);
     }
-    read::<Heard>(input).map_or(Answer::Unreadable, |heard| heard.again(stored))
+    parse_evidence::<LivenessEvidence>(input).map_or(PlannerOutput::Unreadable, |evidence| evidence.replay(stored))
 }
 
-fn changes(change: Change) -> Answer {
-    Answer::Changes(Box::new(change))
+fn change_output(change: Change) -> PlannerOutput {
+    PlannerOutput::Change(Box::new(change))
 }
 
 /// The evidence stored when a monitor's incident is closed without a recovery.
 #[derive(Debug, Deserialize)]
-struct Ended {
+struct ClosureEvidence {
     name: Option<String>,
     #[serde(default)]
     labels: BTreeMap<String, String>,
-    ending: Ending,
-    open: Open,
+    ending: ClosureReason,
+    open: OpenIncident,
 }
 
 /// The evidence stored when an agent loses or regains trust.
 #[derive(Debug, Deserialize)]
-struct Compared {
-    vantage: vantage::Input,
-    left_out: usize,
+struct TrustEvidence {
+    vantage: vantage::TrustInput,
+    #[serde(rename = "left_out")]
+omitted: usize,
     #[serde(flatten)]
-    then: Trust,
+    decision: TrustDecision,
 }
 
 #[derive(Debug, Deserialize)]
 #[serde(rename_all = "snake_case")]
-enum Trust {
-    Lost(Fault),
+enum TrustDecision {
+    Lost(AgentFault),
     Regained { subject: SubjectKind, id: String },
 }
 
-impl Compared {
-    fn again(self, stored: &Stored<'_>) -> Answer {
-        let Self { vantage, left_out, then } = self;
-        let now = vantage::plan(&vantage, stored.at);
+impl TrustEvidence {
+    fn replay(self, stored: &StoredDecision<'_>) -> PlannerOutput {
+        let Self { vantage, omitted, decision } = self;
+        let replayed = vantage::plan_trust(&vantage, stored.at);
         // Notifications aren't compared, so their settings can be placeholders.
-        let change = match then {
-            Trust::Lost(then) => {
-                let is_it = |now: &&Fault| (now.subject, &now.id) == (then.subject, &then.id);
-                now.open.iter().find(is_it).and_then(|current| {
+        let change = match decision {
+            TrustDecision::Lost(original) => {
+                let is_same_subject = |fault: &&AgentFault| (fault.subject, &fault.id) == (original.subject, &original.id);
+                replayed.incidents_to_open.iter().find(is_same_subject).and_then(|current| {
                     // Prefer the stored counts if the evidence was truncated, because they include
                     // the omitted entries.
-                    let fault = if left_out > 0 { &then } else { current };
-                    follow(
+                    let fault = if omitted > 0 { &original } else { current };
+                    reconcile(
                         None,
-                        distrusted(stored.subject, fault, TimeDelta::ZERO, stored.at),
+                        distrusted_condition(stored.subject, fault, TimeDelta::ZERO, stored.at),
                         stored.at,
                     )
                 })
             }
-            Trust::Regained { subject, id } => {
-                let (name, began) = (stored.subject, stored.started_at);
-                let over = trusted(&vantage, (subject, &id), (name, began), stored.at);
-                let over = follow(Some(&incident_of(stored)), over, stored.at);
-                over.filter(|_| now.close.contains(&(subject, id)))
+            TrustDecision::Regained { subject, id } => {
+                let (name, started_at) = (stored.subject, stored.started_at);
+                let condition = trusted_condition(&vantage, (subject, &id), (name, started_at), stored.at);
+                let resolution = reconcile(Some(&reconstruct_incident(stored)), condition, stored.at);
+                resolution.filter(|_| replayed.incidents_to_resolve.contains(&(subject, id)))
             }
         };
-        given(change, left_out)
+        to_output(change, omitted)
     }
 }
 
 /// The evidence stored when a region goes offline or comes back online.
 #[derive(Debug, Deserialize)]
-struct Heard {
+struct LivenessEvidence {
     liveness: liveness::Input,
     settings: liveness::Settings,
-    left_out: usize,
+    #[serde(rename = "left_out")]
+omitted: usize,
     #[serde(flatten)]
-    then: Silence,
+    decision: LivenessDecision,
 }
 
 #[derive(Debug, Deserialize)]
 #[serde(rename_all = "snake_case")]
-enum Silence {
-    Silent(SilentRegion),
-    Heard(RegionId),
+enum LivenessDecision {
+    #[serde(rename = "silent")]
+Offline(OfflineRegion),
+    #[serde(rename = "heard")]
+Online(RegionId),
 }
 
-impl Heard {
-    fn again(self, stored: &Stored<'_>) -> Answer {
-        let Self { liveness, settings, left_out, then } = self;
-        let now = liveness::plan(&liveness, settings, stored.at);
-        let change = match then {
-            Silence::Silent(then) => {
-                let silent = now.silent.iter().find(|region| region.region_id == then.region_id);
-                silent.and_then(|now| {
-                    let region = if left_out > 0 { &then } else { now };
-                    follow(
+impl LivenessEvidence {
+    fn replay(self, stored: &StoredDecision<'_>) -> PlannerOutput {
+        let Self { liveness, settings, omitted, decision } = self;
+        let replayed = liveness::plan(&liveness, settings, stored.at);
+        let change = match decision {
+            LivenessDecision::Offline(original) => {
+                let offline = replayed.offline_regions.iter().find(|region| region.region_id == original.region_id);
+                offline.and_then(|current| {
+                    let region = if omitted > 0 { &original } else { current };
+                    reconcile(
                         None,
                         fleet::region_offline(stored.subject, region, TimeDelta::ZERO, stored.at),
                         stored.at,
                     )
                 })
             }
-            Silence::Heard(id) => {
-                let open = incident_of(stored);
-                let over = fleet::region_back(&liveness, (id, stored.subject), &open, stored.at);
-                follow(Some(&open), over, stored.at).filter(|_| now.heard.contains(&id))
+            LivenessDecision::Online(id) => {
+                let open = reconstruct_incident(stored);
+                let condition = fleet::resolve_offline_region(&liveness, (id, stored.subject), &open, stored.at);
+                reconcile(Some(&open), condition, stored.at).filter(|_| replayed.recovered_regions.contains(&id))
             }
         };
-        given(change, left_out)
+        to_output(change, omitted)
     }
 }
 
 /// Reconstructs as much of the open incident as possible from the event that resolved it.
-fn incident_of(stored: &Stored<'_>) -> Open {
-    Open::new(stored.verdict, stored.scope, stored.started_at, stored.started_at)
+fn reconstruct_incident(stored: &StoredDecision<'_>) -> OpenIncident {
+    OpenIncident::new(stored.verdict, stored.scope, stored.started_at, stored.started_at)
 }
 
-fn given(change: Option<Change>, left_out: usize) -> Answer {
+fn to_output(change: Option<Change>, omitted: usize) -> PlannerOutput {
     match change {
-        Some(change) => changes(change),
-        None if left_out > 0 => Answer::LeftOut(left_out),
-        None => Answer::Nothing,
+        Some(change) => change_output(change),
+        None if omitted > 0 => PlannerOutput::Truncated(omitted),
+        None => PlannerOutput::NoChange,
     }
 }

@@ -1,7 +1,7 @@
 //! Explains the state of each region, or why it has no data.
 
 use crate::correlation::{DISTRUSTED, RegionState, RegionView};
-use crate::notification::{in_words, phrase};
+use crate::notification::{explain_reason, reason_label};
 use crate::time::Timestamp;
 use serde::{Deserialize, Serialize};
 
@@ -14,23 +14,25 @@ pub struct Vote {
     pub reason: Option<String>,
     pub message: Option<String>,
     /// Whether the region has data. Regions without data still count towards the quorum.
-    pub cast: bool,
+    #[serde(rename = "cast")]
+pub has_data: bool,
     /// A clause describing what the region observed, or why it has no data.
-    pub why: String,
+    #[serde(rename = "why")]
+pub explanation: String,
 }
 
 /// Explains the state of each region, preserving their order.
-pub fn votes(regions: &[RegionView]) -> Vec<Vote> {
-    regions.iter().map(vote).collect()
+pub fn explain_votes(regions: &[RegionView]) -> Vec<Vote> {
+    regions.iter().map(explain_vote).collect()
 }
 
-fn vote(region: &RegionView) -> Vote {
+fn explain_vote(region: &RegionView) -> Vote {
     let reason = region.reason.as_deref();
-    let why = match region.state {
+    let explanation = match region.state {
         RegionState::Up => "it sees the target healthy".to_owned(),
-        RegionState::Degraded => format!("it sees the target degraded{}", because(reason)),
-        RegionState::Down => format!("it sees the target down{}", because(reason)),
-        RegionState::Unknown => silence(reason.unwrap_or("pending")),
+        RegionState::Degraded => format!("it sees the target degraded{}", reason_suffix(reason)),
+        RegionState::Down => format!("it sees the target down{}", reason_suffix(reason)),
+        RegionState::Unknown => describe_no_data(reason.unwrap_or("pending")),
     };
     Vote {
         region: region.region.clone(),
@@ -38,18 +40,18 @@ fn vote(region: &RegionView) -> Vote {
         since: region.since,
         reason: region.reason.clone(),
         message: region.message.clone(),
-        cast: region.state != RegionState::Unknown,
-        why,
+        has_data: region.state != RegionState::Unknown,
+        explanation,
     }
 }
 
-fn because(reason: Option<&str>) -> String {
-    reason.map(|reason| format!(": {}", phrase(reason))).unwrap_or_default()
+fn reason_suffix(reason: Option<&str>) -> String {
+    reason.map(|reason| format!(": {}", reason_label(reason))).unwrap_or_default()
 }
 
 /// Describes why a region has no data.
-fn silence(reason: &str) -> String {
-    let words = match reason {
+fn describe_no_data(reason: &str) -> String {
+    let description = match reason {
         "unassigned" => "no agent can make this check",
         "pending" => "no result yet",
         "silent" => "no agent online",
@@ -59,10 +61,10 @@ fn silence(reason: &str) -> String {
         "missed_stopped" => "its agent was stopped and missed checks",
         "agent_fault" => "its agent has trouble of its own",
         DISTRUSTED => "its agent is distrusted, because it fails what others see healthy",
-        _ if reason.starts_with("policy") || reason.starts_with("unsupported") => in_words(reason),
+        _ if reason.starts_with("policy") || reason.starts_with("unsupported") => explain_reason(reason),
         // Any other reason comes from a failed check, in a region whose streak is still too short
         // to decide its new state.
-        _ => return format!("too few checks so far, and the newest failed: {}", phrase(reason)),
+        _ => return format!("too few checks so far, and the newest failed: {}", reason_label(reason)),
     };
-    words.to_owned()
+    description.to_owned()
 }

@@ -11,100 +11,100 @@
 //! A region that fails far more often than the quorum is excluded from the likelihood test and the
 //! measured percentage, because its agent may have a bad network.
 
-use super::window::{CHECKS, Window};
-use super::{Episode, Rate, RateRule, RecentChecks};
+use super::window::{WINDOW_SIZE, Window};
+use super::{FailureEpisode, ActiveRate, FailureRateRule, RecentChecks};
 use crate::ids::RegionId;
 use crate::time::Timestamp;
 
-const EPISODES: usize = 6;
+const MIN_EPISODES: usize = 6;
 /// The weight of a failure in the likelihood test, where a success weighs the policy's threshold
 /// percentage. The two weights are in the ratio of their log-likelihoods.
 const FAILURE_WEIGHT: i64 = 150;
 /// The net weight of evidence at which a failure rate is detected, in the units of
 /// `FAILURE_WEIGHT`.
-const CERTAIN: i64 = 700;
+const DETECTION_THRESHOLD: i64 = 700;
 /// Lower and upper bounds on the consecutive successes that end a failure rate. Within these
 /// bounds, the requirement is the number of checks expected to contain ten failures.
-const ENDS_AFTER: (u32, u32) = (40, 90);
+const RECOVERY_SUCCESS_BOUNDS: (u32, u32) = (40, 90);
 /// Consecutive successes required in each affected region to end a failure rate.
-const ENDS_IN_REGION: u32 = 8;
+const MIN_SUCCESSES_PER_REGION: u32 = 8;
 
 impl RecentChecks {
     /// Returns the failure rate shown by the checks up to `at`, if any, and limits each window's
     /// sample to the checks since the rate started.
-    pub(super) fn find_rate(&mut self, at: Timestamp, rule: &RateRule) -> Option<Rate> {
-        let repeats =
-            |(id, window): &(&RegionId, &Window)| window.runs().max(self.episodes_of(**id)) >= 2;
-        let repeating = self.regions.iter().filter(repeats);
-        if self.episodes.len() < EPISODES || repeating.count() < rule.needed {
+    pub(super) fn detect_rate(&mut self, at: Timestamp, rule: &FailureRateRule) -> Option<ActiveRate> {
+        let fails_repeatedly =
+            |(id, window): &(&RegionId, &Window)| window.run_count().max(self.episode_count(**id)) >= 2;
+        let repeating = self.regions.iter().filter(fails_repeatedly);
+        if self.episodes.len() < MIN_EPISODES || repeating.count() < rule.quorum {
             return None;
         }
 
-        let (regions, typical) = self.failing_regions(rule.needed);
-        let count = i64::try_from(typical.len()).unwrap_or(i64::MAX);
+        let (regions, windows) = self.failing_regions(rule.quorum);
+        let window_count = i64::try_from(windows.len()).unwrap_or(i64::MAX);
         let failures =
-            |checks| i64::from(typical.iter().map(|it| it.failures_in(checks)).sum::<u32>());
+            |checks| i64::from(windows.iter().map(|window| window.failures_in_last(checks)).sum::<u32>());
         let weight = |checks: u32| {
-            let successes = i64::from(checks) * count - failures(checks);
-            failures(checks) * FAILURE_WEIGHT - successes * i64::from(rule.degraded)
+            let successes = i64::from(checks) * window_count - failures(checks);
+            failures(checks) * FAILURE_WEIGHT - successes * i64::from(rule.degraded_percent)
         };
 
-        let checks = (1..=CHECKS).max_by_key(|checks| weight(*checks))?;
-        let earliest = at - rule.interval_ms.saturating_mul(i64::from(checks) + 1);
+        let checks = (1..=WINDOW_SIZE).max_by_key(|checks| weight(*checks))?;
+        let earliest = at - rule.interval.saturating_mul(i64::from(checks) + 1);
         // Keep older episodes if the failures span most of the window, since they are part of the
         // same problem.
-        let is_older = |it: &Episode| it.began_at < earliest && checks < CHECKS * 3 / 4;
-        let episodes = &self.episodes[self.episodes.partition_point(is_older)..];
-        let percent = u32::try_from(100 * failures(checks) / (i64::from(checks) * count).max(1));
-        let percent = percent.ok().filter(|percent| *percent >= rule.degraded)?;
-        if weight(checks) < CERTAIN || episodes.len() < EPISODES {
+        let predates_rate = |episode: &FailureEpisode| episode.started_at < earliest && checks < WINDOW_SIZE * 3 / 4;
+        let episodes = &self.episodes[self.episodes.partition_point(predates_rate)..];
+        let percent = u32::try_from(100 * failures(checks) / (i64::from(checks) * window_count).max(1));
+        let percent = percent.ok().filter(|percent| *percent >= rule.degraded_percent)?;
+        if weight(checks) < DETECTION_THRESHOLD || episodes.len() < MIN_EPISODES {
             return None;
         }
 
-        let since = episodes.first()?.began_at;
-        self.regions.values_mut().for_each(|window| window.of_rate = checks);
-        let is_down = percent >= down_from(rule, checks * u32::try_from(count).ok()?);
-        let (needed, decided) = (Some(rule.needed), rule.voters.iter().copied().collect());
-        let undecided = Default::default();
-        Some(Rate {
+        let since = episodes.first()?.started_at;
+        self.regions.values_mut().for_each(|window| window.sample_size = checks);
+        let is_down = percent >= down_threshold(rule, checks * u32::try_from(window_count).ok()?);
+        let (min_regions, decided_regions) = (Some(rule.quorum), rule.voters.iter().copied().collect());
+        let undecided_regions = Default::default();
+        Some(ActiveRate {
             since,
             percent,
             regions,
             is_down,
             state_since: since,
-            needed,
-            decided,
-            undecided,
+            min_regions,
+            decided_regions,
+            undecided_regions,
         })
     }
 
     /// Recalculates the active failure rate, and ends it if the monitor has recovered.
-    pub(super) fn follow_rate(&mut self, at: Timestamp, rule: &RateRule) {
-        let Some(before) = self.rate.take() else { return };
-        let needed = before.needed.unwrap_or(rule.needed).min(rule.needed);
-        let (regions, typical) = self.failing_regions(needed);
-        let failures: u32 = typical.iter().map(|it| it.failures_in(it.of_rate)).sum();
-        let checks = typical.iter().map(|window| window.of_rate).sum::<u32>().max(1);
+    pub(super) fn update_rate(&mut self, at: Timestamp, rule: &FailureRateRule) {
+        let Some(previous) = self.rate.take() else { return };
+        let min_regions = previous.min_regions.unwrap_or(rule.quorum).min(rule.quorum);
+        let (regions, windows) = self.failing_regions(min_regions);
+        let failures: u32 = windows.iter().map(|window| window.failures_in_last(window.sample_size)).sum();
+        let checks = windows.iter().map(|window| window.sample_size).sum::<u32>().max(1);
         let percent = (100 * failures + checks / 2) / checks;
 
-        let enough = (1_000 / percent.max(1)).clamp(ENDS_AFTER.0, ENDS_AFTER.1);
-        let is_healthy = |window: &Window| window.good_in_a_row() >= ENDS_IN_REGION;
-        let is_over = self.has_been_good_for(enough) && typical.iter().all(is_healthy);
-        if is_over || regions.len() < needed || 200 * failures < checks * rule.degraded {
-            let ended_at = self.cause.ended_at.max(before.since);
-            self.forget();
+        let required_successes = (1_000 / percent.max(1)).clamp(RECOVERY_SUCCESS_BOUNDS.0, RECOVERY_SUCCESS_BOUNDS.1);
+        let is_healthy = |window: &Window| window.consecutive_successes() >= MIN_SUCCESSES_PER_REGION;
+        let has_recovered = self.has_consecutive_successes(required_successes) && windows.iter().all(is_healthy);
+        if has_recovered || regions.len() < min_regions || 200 * failures < checks * rule.degraded_percent {
+            let ended_at = self.cause.ended_at.max(previous.since);
+            self.reset();
             self.ended_at = Some(ended_at);
             return;
         }
 
         // Apply hysteresis, so that a rate near the threshold doesn't flap between degraded and
         // down.
-        let limit = if before.is_down { rule.down * 7 / 10 } else { down_from(rule, checks) };
-        let is_down = percent >= limit || (before.is_down && self.good_in_a_row >= ENDS_IN_REGION);
-        let state_since = if is_down == before.is_down { before.state_since } else { at };
-        let needed = Some(regions.len().min(rule.needed));
-        self.rate = Some(Rate { percent, regions, is_down, state_since, needed, ..before });
-        self.follow_voters(rule);
+        let limit = if previous.is_down { rule.down_percent * 7 / 10 } else { down_threshold(rule, checks) };
+        let is_down = percent >= limit || (previous.is_down && self.consecutive_successes >= MIN_SUCCESSES_PER_REGION);
+        let state_since = if is_down == previous.is_down { previous.state_since } else { at };
+        let min_regions = Some(regions.len().min(rule.quorum));
+        self.rate = Some(ActiveRate { percent, regions, is_down, state_since, min_regions, ..previous });
+        self.sync_voters(rule);
     }
 }
 
@@ -112,11 +112,11 @@ impl RecentChecks {
 ///
 /// Small samples are imprecise, so they must clearly exceed the policy's threshold. Large samples
 /// use a slightly lower value, so as not to miss a rate that is exactly at the threshold.
-fn down_from(rule: &RateRule, checks: u32) -> u32 {
-    let hundredths = match checks {
-        ..CHECKS => 130,
-        CHECKS..128 => 108,
+fn down_threshold(rule: &FailureRateRule, checks: u32) -> u32 {
+    let scale_percent = match checks {
+        ..WINDOW_SIZE => 130,
+        WINDOW_SIZE..128 => 108,
         _ => 93,
     };
-    (rule.down * hundredths / 100).min(rule.down + (100 - rule.down.min(100)) / 2)
+    (rule.down_percent * scale_percent / 100).min(rule.down_percent + (100 - rule.down_percent.min(100)) / 2)
 }

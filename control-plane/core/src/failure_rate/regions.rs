@@ -1,71 +1,71 @@
 //! Decides which regions are affected by a failure rate, and which are used to measure it.
 
-use super::window::{CHECKS, Window};
-use super::{RateRule, RecentChecks};
+use super::window::{WINDOW_SIZE, Window};
+use super::{FailureRateRule, RecentChecks};
 use crate::ids::RegionId;
 use std::collections::BTreeSet;
 
 /// A region counts as failing if this many of the recent episodes started there.
-const EPISODES_IN_TURN: u32 = 2;
+const MIN_EPISODES_PER_REGION: u32 = 2;
 /// Minimum average run length for failures to be treated as rotating between regions.
-const RUN_IN_TURN: u32 = 3;
+const MIN_ROTATING_RUN_LENGTH: u32 = 3;
 /// Number of checks after which a new region that isn't failing counts as up.
-const DECIDING_CHECKS: u32 = CHECKS / 2;
+const MIN_NEW_REGION_CHECKS: u32 = WINDOW_SIZE / 2;
 
 impl RecentChecks {
     /// Updates the active rate after regions gain or lose their vote. The rate only ends if no
     /// affected region remains.
-    pub(super) fn follow_voters(&mut self, rule: &RateRule) {
+    pub(super) fn sync_voters(&mut self, rule: &FailureRateRule) {
         let Some(rate) = &mut self.rate else { return };
         rate.regions.retain(|region_id| rule.voters.contains(region_id));
         if rate.regions.is_empty() {
-            return self.forget();
+            return self.reset();
         }
 
         let is_decided = |id: &RegionId| {
             // Older versions didn't store this set, so treat an empty set as all regions.
-            rate.decided.is_empty()
-                || rate.decided.contains(id)
+            rate.decided_regions.is_empty()
+                || rate.decided_regions.contains(id)
                 || rate.regions.contains(id)
-                || self.regions.get(id).is_some_and(|window| window.of_rate >= DECIDING_CHECKS)
+                || self.regions.get(id).is_some_and(|window| window.sample_size >= MIN_NEW_REGION_CHECKS)
         };
-        (rate.decided, rate.undecided) = rule.voters.iter().copied().partition(is_decided);
-        rate.needed = Some(rate.needed.unwrap_or(rule.needed).min(rate.regions.len()));
+        (rate.decided_regions, rate.undecided_regions) = rule.voters.iter().copied().partition(is_decided);
+        rate.min_regions = Some(rate.min_regions.unwrap_or(rule.quorum).min(rate.regions.len()));
     }
 
-    pub(super) fn episodes_of(&self, region_id: RegionId) -> u32 {
+    pub(super) fn episode_count(&self, region_id: RegionId) -> u32 {
         self.episodes.iter().map(|episode| u32::from(episode.region_id == region_id)).sum()
     }
 
     /// Returns the regions that fail at least roughly as often as the quorum does, and the windows
     /// to measure the rate from. The windows exclude outliers that fail far more often.
-    pub(super) fn failing_regions(&self, needed: usize) -> (BTreeSet<RegionId>, Vec<Window>) {
-        let mut counts: Vec<u32> = self.regions.values().map(|it| it.failures()).collect();
+    pub(super) fn failing_regions(&self, quorum: usize) -> (BTreeSet<RegionId>, Vec<Window>) {
+        let mut counts: Vec<u32> = self.regions.values().map(|window| window.failure_count()).collect();
         counts.sort_unstable_by(|a, b| b.cmp(a));
-        let usual = counts.get(needed.saturating_sub(1)).copied().unwrap_or(0);
+        let typical_failures = counts.get(quorum.saturating_sub(1)).copied().unwrap_or(0);
 
         // Count episodes too, because failures that rotate between regions leave some windows
         // temporarily empty.
-        let fails = |(id, it): &(&RegionId, &Window)| {
-            4 * it.failures() >= usual.max(1) || self.episodes_of(**id) >= EPISODES_IN_TURN
+        let is_failing = |(id, window): &(&RegionId, &Window)| {
+            4 * window.failure_count() >= typical_failures.max(1) || self.episode_count(**id) >= MIN_EPISODES_PER_REGION
         };
-        let failing = || self.regions.iter().filter(fails);
-        let typical = failing().map(|(_, it)| *it).filter(|it| it.failures() <= 2 * usual + 2);
-        let measured = self.in_turn(needed).unwrap_or_else(|| typical.collect());
+        let failing = || self.regions.iter().filter(is_failing);
+        let typical = failing().map(|(_, window)| *window).filter(|window| window.failure_count() <= 2 * typical_failures + 2);
+        let measured = self.rotating_failure_windows(quorum).unwrap_or_else(|| typical.collect());
         (failing().map(|(region_id, _)| *region_id).collect(), measured)
     }
 
     /// Returns every region's window if long failure runs rotate between regions and rarely reach a
     /// quorum. Such a rate can only be measured across all regions over the same period.
-    fn in_turn(&self, needed: usize) -> Option<Vec<Window>> {
-        let windows = Vec::from_iter(self.regions.values().map(|window| window.with_run()));
-        let sum = |of: fn(Window) -> u32| windows.iter().copied().map(of).sum::<u32>();
-        if sum(Window::failures) < RUN_IN_TURN * sum(Window::runs) {
+    fn rotating_failure_windows(&self, quorum: usize) -> Option<Vec<Window>> {
+        let windows = Vec::from_iter(self.regions.values().map(|window| window.with_ongoing_run()));
+        let sum = |metric: fn(Window) -> u32| windows.iter().copied().map(metric).sum::<u32>();
+        if sum(Window::failure_count) < MIN_ROTATING_RUN_LENGTH * sum(Window::run_count) {
             return None;
         }
 
-        let failing = |age| windows.iter().filter(|window| window.has_failed(age)).count();
-        let rounds = |regions| (0..CHECKS).filter(|age| failing(*age) >= regions).count();
-        (4 * rounds(needed) < rounds(1)).then_some(windows)
+        let failing_at = |age| windows.iter().filter(|window| window.has_failed(age)).count();
+        let rounds_with_failures = |min_regions| (0..WINDOW_SIZE).filter(|age| failing_at(*age) >= min_regions).count();
+        (4 * rounds_with_failures(quorum) < rounds_with_failures(1)).then_some(windows)
     }
 }

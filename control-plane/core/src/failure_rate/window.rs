@@ -4,25 +4,28 @@ use crate::time::Timestamp;
 use serde::{Deserialize, Serialize};
 
 /// Number of checks retained per region.
-pub const CHECKS: u32 = u64::BITS;
+pub const WINDOW_SIZE: u32 = u64::BITS;
 
 #[derive(Debug, Clone, Copy, Default, PartialEq, Eq, Serialize, Deserialize)]
 pub(super) struct Window {
     /// One bit per check, set if the check failed. The least significant bit is the latest check.
-    failed: u64,
+    #[serde(rename = "failed")]
+failure_bits: u64,
     /// Number of checks that belong to the active failure rate or, without one, were recorded since
     /// the first failure.
-    pub(super) of_rate: u32,
+    #[serde(rename = "of_rate")]
+pub(super) sample_size: u32,
     /// The ongoing run of failures, which hasn't yet been followed by a success.
-    pub(super) run: Option<Run>,
+    pub(super) run: Option<FailureRun>,
     /// Start time of the latest recorded check.
     pub(super) checked_at: Timestamp,
 }
 
 /// A run of consecutive failures.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize)]
-pub(super) struct Run {
-    pub(super) began_at: Timestamp,
+pub(super) struct FailureRun {
+    #[serde(rename = "began_at")]
+pub(super) started_at: Timestamp,
     pub(super) failures: u32,
     /// Whether the run is too long to be explained by a failure rate.
     pub(super) is_outage: bool,
@@ -31,36 +34,37 @@ pub(super) struct Run {
     ///
     /// Outages in fewer regions still count, because a round-robin load balancer can direct all
     /// failures to one region at a time.
-    pub(super) is_shared: bool,
+    #[serde(rename = "is_shared")]
+pub(super) is_quorum_outage: bool,
 }
 
-impl Run {
+impl FailureRun {
     /// Returns `true` if further failures in this run still need to be counted.
     pub(super) fn is_counting(self) -> bool {
-        !self.is_shared && self.failures < CHECKS
+        !self.is_quorum_outage && self.failures < WINDOW_SIZE
     }
 }
 
 impl Window {
     pub(super) fn add_successes(&mut self, checks: u32) {
-        self.failed = self.failed.checked_shl(checks).unwrap_or(0);
-        self.of_rate = self.of_rate.saturating_add(checks).min(CHECKS);
+        self.failure_bits = self.failure_bits.checked_shl(checks).unwrap_or(0);
+        self.sample_size = self.sample_size.saturating_add(checks).min(WINDOW_SIZE);
     }
 
     /// Clears the recorded checks, but keeps any ongoing failure run.
     pub(super) fn clear(&mut self) {
-        (self.failed, self.of_rate) = (0, 0);
+        (self.failure_bits, self.sample_size) = (0, 0);
     }
 
     pub(super) fn add_failures(&mut self, checks: u32) {
         self.add_successes(checks);
-        self.failed |= newest(checks);
+        self.failure_bits |= recent_mask(checks);
     }
 
     /// Returns a copy that includes the ongoing failure run, so that it lines up in time with other
     /// regions' windows.
-    pub(super) fn with_run(mut self) -> Self {
-        if let Some(run) = self.run.filter(|run| !run.is_shared) {
+    pub(super) fn with_ongoing_run(mut self) -> Self {
+        if let Some(run) = self.run.filter(|run| !run.is_quorum_outage) {
             self.add_failures(run.failures);
         }
         self
@@ -68,29 +72,29 @@ impl Window {
 
     /// Returns `true` if the check at position `age` failed, where 0 is the latest check.
     pub(super) fn has_failed(self, age: u32) -> bool {
-        self.failed >> age & 1 == 1
+        self.failure_bits >> age & 1 == 1
     }
 
-    pub(super) fn failures(self) -> u32 {
-        self.failed.count_ones()
+    pub(super) fn failure_count(self) -> u32 {
+        self.failure_bits.count_ones()
     }
 
     /// Returns the number of failures in the last `checks` checks.
-    pub(super) fn failures_in(self, checks: u32) -> u32 {
-        (self.failed & newest(checks)).count_ones()
+    pub(super) fn failures_in_last(self, checks: u32) -> u32 {
+        (self.failure_bits & recent_mask(checks)).count_ones()
     }
 
     /// Returns the number of separate failure runs.
-    pub(super) fn runs(self) -> u32 {
-        (self.failed & !(self.failed << 1)).count_ones()
+    pub(super) fn run_count(self) -> u32 {
+        (self.failure_bits & !(self.failure_bits << 1)).count_ones()
     }
 
-    pub(super) fn good_in_a_row(self) -> u32 {
-        self.failed.trailing_zeros()
+    pub(super) fn consecutive_successes(self) -> u32 {
+        self.failure_bits.trailing_zeros()
     }
 }
 
 /// Returns a bit mask that selects the last `checks` checks.
-fn newest(checks: u32) -> u64 {
+fn recent_mask(checks: u32) -> u64 {
     !u64::MAX.checked_shl(checks).unwrap_or(0)
 }

@@ -2,7 +2,7 @@
 
 use super::{MonitorPlan, PhasesMs};
 use crate::assignment::Slots;
-use crate::history::Through;
+use crate::history::BatchWatermark;
 use crate::ids::MonitorId;
 use crate::results::NewResult;
 use crate::series::StoredCheck;
@@ -12,17 +12,17 @@ use rand::{Rng, RngExt};
 use std::f64::consts::TAU;
 use std::ops::Range;
 
-const DAY_MS: TimeDelta = TimeDelta::from_days(1);
+const DAY: TimeDelta = TimeDelta::from_days(1);
 /// Amplitude of the daily cycle in response times, as a fraction of the baseline.
-const DAILY_WAVE: f64 = 0.06;
+const DAILY_AMPLITUDE: f64 = 0.06;
 /// Maximum random variation in a response time, as a fraction of the baseline.
-const NOISE: f64 = 0.15;
+const NOISE_AMPLITUDE: f64 = 0.15;
 /// Fraction of checks that are outliers, taking up to twice as long.
-const OUTLIERS: f64 = 0.02;
+const OUTLIER_PROBABILITY: f64 = 0.02;
 /// Delay between a check finishing and its result being stored.
-const DELIVERY_MS: TimeDelta = TimeDelta::from_millis(200);
-const GOOD_BODY: &[u8] = b"ok\n";
-const FAILED_BODY: &[u8] = b"This outage is generated. It did not happen.\n";
+const DELIVERY_DELAY: TimeDelta = TimeDelta::from_millis(200);
+const SUCCESS_BODY: &[u8] = b"ok\n";
+const FAILURE_BODY: &[u8] = b"This outage is generated. It did not happen.\n";
 
 /// A period during which a region checked one revision of a monitor.
 #[derive(Debug, Clone, PartialEq, Eq)]
@@ -35,8 +35,8 @@ pub struct Period {
 impl Period {
     /// Returns the slots that are due within both this period and `range`.
     pub fn slots_within(&self, range: &Range<Timestamp>) -> Range<i64> {
-        let first_from = |at: Timestamp| self.slots.first_after(at - TimeDelta::MILLISECOND);
-        first_from(range.start.max(self.range.start))..first_from(range.end.min(self.range.end))
+        let first_slot_from = |at: Timestamp| self.slots.first_after(at - TimeDelta::MILLISECOND);
+        first_slot_from(range.start.max(self.range.start))..first_slot_from(range.end.min(self.range.end))
     }
 }
 
@@ -56,26 +56,26 @@ pub struct SeriesGenerator {
 
 impl SeriesGenerator {
     /// Generates the checks that are due within `range`, in chronological order.
-    pub fn checks(
+    pub fn generate_checks(
         &self,
         plan: &MonitorPlan,
         range: &Range<Timestamp>,
         rng: &mut impl Rng,
     ) -> Vec<StoredCheck> {
-        let Some(usual) = plan.regions.get(&self.region) else { return Vec::new() };
+        let Some(baseline) = plan.regions.get(&self.region) else { return Vec::new() };
         let outage = plan.outage.map(|outage| outage.range(self.end));
-        let slowdown = plan.slowdown.as_ref().filter(|it| it.region == self.region);
-        let slowdown = slowdown.map(|it| (it.time.range(self.end), &it.phases));
+        let slowdown = plan.slowdown.as_ref().filter(|slowdown| slowdown.region == self.region);
+        let slowdown = slowdown.map(|slowdown| (slowdown.time.range(self.end), &slowdown.phases));
 
         let mut checks = Vec::new();
         for period in &self.periods {
             for slot in period.slots_within(range) {
-                let due = period.slots.due(slot);
+                let due = period.slots.due_at(slot);
                 let slow = slowdown.as_ref().filter(|(range, _)| range.contains(&due));
-                let phases = slow.map_or(usual, |(_, phases)| *phases);
-                let mut check = self.success(period, slot, phases, variation(due, rng));
+                let phases = slow.map_or(baseline, |(_, phases)| *phases);
+                let mut check = self.successful_check(period, slot, phases, latency_factor(due, rng));
                 if outage.as_ref().is_some_and(|range| range.contains(&due)) {
-                    check.row = failure(check.row);
+                    check.row = into_failure(check.row);
                 }
                 checks.push(check);
             }
@@ -83,55 +83,55 @@ impl SeriesGenerator {
         checks
     }
 
-    fn success(&self, period: &Period, slot: i64, phases: &PhasesMs, factor: f64) -> StoredCheck {
+    fn successful_check(&self, period: &Period, slot: i64, phases: &PhasesMs, factor: f64) -> StoredCheck {
         let phases = phases.map(|ms| ms.map(|ms| Micros::from_micros((ms * factor * 1e3) as i64)));
-        let due_us = period.slots.due(slot).to_micros();
-        let ended_us = due_us + phases.into_iter().flatten().sum::<Micros>();
-        let [resolve_us, connect_us, tls_us, processing_us, transfer_us] = phases;
+        let due = period.slots.due_at(slot).to_micros();
+        let ended = due + phases.into_iter().flatten().sum::<Micros>();
+        let [resolve, connect, tls, processing, transfer] = phases;
 
         let row = NewResult {
             monitor_id: self.monitor_id,
             revision: period.revision,
             slot,
-            due_us,
-            started_us: due_us,
-            ended_us,
+            due,
+            started: due,
+            ended,
             outcome: Outcome::Ok as i64,
-            resolve_us,
-            connect_us,
-            tls_us,
-            processing_us,
-            transfer_us,
+            resolve,
+            connect,
+            tls,
+            processing,
+            transfer,
             address: self.address.clone(),
             status: Some(200),
-            body_bytes: GOOD_BODY.len() as i64,
+            body_bytes: SUCCESS_BODY.len() as i64,
             ..NewResult::default()
         };
 
-        let received_at = ended_us.to_millis() + DELIVERY_MS;
-        let through = Through::Said(ended_us.to_millis());
-        StoredCheck { agent_id: self.agent_id.clone(), received_at, through, row }
+        let received_at = ended.to_millis() + DELIVERY_DELAY;
+        let complete_through = BatchWatermark::Reported(ended.to_millis());
+        StoredCheck { agent_id: self.agent_id.clone(), received_at, complete_through, row }
     }
 }
 
-fn failure(row: NewResult) -> NewResult {
+fn into_failure(row: NewResult) -> NewResult {
     NewResult {
         outcome: Outcome::Fail as i64,
         reason: Some("status".to_owned()),
         message: Some("answered 503, expected 2xx".to_owned()),
         status: Some(503),
-        sample: Some(FAILED_BODY.to_vec()),
-        body_bytes: FAILED_BODY.len() as i64,
+        sample: Some(FAILURE_BODY.to_vec()),
+        body_bytes: FAILURE_BODY.len() as i64,
         ..row
     }
 }
 
 /// Returns a random factor to apply to the baseline response time at time `at`. The demo target
 /// uses this too, so that real checks blend in with the generated history.
-pub fn variation(at: Timestamp, rng: &mut impl Rng) -> f64 {
-    let wave = DAILY_WAVE
-        * (TAU * at.rem_euclid(DAY_MS).as_millis() as f64 / DAY_MS.as_millis() as f64).sin();
+pub fn latency_factor(at: Timestamp, rng: &mut impl Rng) -> f64 {
+    let wave = DAILY_AMPLITUDE
+        * (TAU * at.rem_euclid(DAY).as_millis() as f64 / DAY.as_millis() as f64).sin();
     let (first, second): (f64, f64) = (rng.random(), rng.random());
-    let outlier = if first < OUTLIERS { second } else { 0.0 };
-    1.0 + wave + NOISE * (first + second - 1.0) + outlier
+    let outlier = if first < OUTLIER_PROBABILITY { second } else { 0.0 };
+    1.0 + wave + NOISE_AMPLITUDE * (first + second - 1.0) + outlier
 }

@@ -7,11 +7,11 @@ use serde::{Deserialize, Serialize};
 use std::collections::{BTreeMap, BTreeSet};
 use std::ops::Range;
 
-const LONGEST_PAST: Span = Span::from_secs(90 * 86_400);
+const MAX_HISTORY_LENGTH: Span = Span::from_secs(90 * 86_400);
 /// Limits the uncompacted period, because all of a monitor's uncompacted checks are held in memory
 /// at once.
-const LONGEST_RECENT: Span = Span::from_secs(7 * 3_600);
-const LONGEST_PHASE_MS: f64 = 60_000.0;
+const MAX_RECENT_LENGTH: Span = Span::from_secs(7 * 3_600);
+const MAX_PHASE_MS: f64 = 60_000.0;
 
 /// Phase durations in milliseconds, in the same order as `Phases`.
 pub type PhasesMs = [Option<f64>; 5];
@@ -19,7 +19,7 @@ pub type PhasesMs = [Option<f64>; 5];
 /// The history to generate for a set of monitors, ending at the current time.
 #[derive(Debug, Clone, Serialize, Deserialize)]
 #[serde(deny_unknown_fields)]
-pub struct PastPlan {
+pub struct HistoryPlan {
     pub length: Span,
     /// Length of the final period, whose checks are left uncompacted as in a running installation.
     pub recent: Span,
@@ -37,7 +37,7 @@ pub struct MonitorPlan {
     /// Baseline phase durations, keyed by region name.
     pub regions: BTreeMap<String, PhasesMs>,
     /// A period during which all regions receive HTTP 503.
-    pub outage: Option<Episode>,
+    pub outage: Option<RelativeRange>,
     pub slowdown: Option<SlowdownPlan>,
 }
 
@@ -46,7 +46,7 @@ pub struct MonitorPlan {
 #[serde(deny_unknown_fields)]
 pub struct SlowdownPlan {
     pub region: String,
-    pub time: Episode,
+    pub time: RelativeRange,
     /// Phase durations during the slowdown.
     pub phases: PhasesMs,
 }
@@ -54,10 +54,11 @@ pub struct SlowdownPlan {
 /// A time range relative to the end of the generated history.
 #[derive(Debug, Clone, Copy, Serialize, Deserialize)]
 #[serde(deny_unknown_fields)]
-pub struct Episode {
+pub struct RelativeRange {
     /// How long before the end of the history the range starts.
     pub ago: Span,
-    pub lasts: Span,
+    #[serde(rename = "lasts")]
+pub duration: Span,
 }
 
 /// An error describing why a plan failed validation.
@@ -65,54 +66,54 @@ pub struct Episode {
 #[error("{0}")]
 pub struct InvalidPlan(String);
 
-impl Episode {
+impl RelativeRange {
     /// Returns the absolute time range in a history that ends at `end`.
     pub fn range(self, end: Timestamp) -> Range<Timestamp> {
-        let start = before(end, self.ago);
-        start..start.saturating_add(TimeDelta::from_std(self.lasts.0))
+        let start = time_before(end, self.ago);
+        start..start.saturating_add(TimeDelta::from_std(self.duration.0))
     }
 }
 
-impl PastPlan {
+impl HistoryPlan {
     /// Returns the start of a history that ends at `end`.
     pub fn start(&self, end: Timestamp) -> Timestamp {
-        before(end, self.length)
+        time_before(end, self.length)
     }
 
     /// Returns the start of the uncompacted period.
     pub fn recent_start(&self, end: Timestamp) -> Timestamp {
-        before(end, self.recent)
+        time_before(end, self.recent)
     }
 
     /// Checks that the plan is consistent and within the limits.
     pub fn validate(&self) -> Result<(), InvalidPlan> {
-        let broken = |rule: String| Err(InvalidPlan(rule));
-        if self.length.0 > LONGEST_PAST.0 {
-            return broken(format!("`length` must be at most {LONGEST_PAST}"));
+        let invalid = |message: String| Err(InvalidPlan(message));
+        if self.length.0 > MAX_HISTORY_LENGTH.0 {
+            return invalid(format!("`length` must be at most {MAX_HISTORY_LENGTH}"));
         }
         if self.recent.0.is_zero() || self.recent.0 >= self.length.0 {
-            return broken("`recent` must be above 0 and shorter than `length`".to_owned());
+            return invalid("`recent` must be above 0 and shorter than `length`".to_owned());
         }
-        if self.recent.0 > LONGEST_RECENT.0 {
-            return broken(format!("`recent` must be at most {LONGEST_RECENT}"));
+        if self.recent.0 > MAX_RECENT_LENGTH.0 {
+            return invalid(format!("`recent` must be at most {MAX_RECENT_LENGTH}"));
         }
 
         let mut names = BTreeSet::new();
         for monitor in &self.monitors {
-            let repeated = (!names.insert(&monitor.name)).then_some("is listed twice");
-            if let Some(rule) = repeated.or_else(|| self.broken_rule(monitor)) {
-                return broken(format!("monitor {}: {rule}", monitor.name));
+            let duplicate_error = (!names.insert(&monitor.name)).then_some("is listed twice");
+            if let Some(message) = duplicate_error.or_else(|| self.find_violation(monitor)) {
+                return invalid(format!("monitor {}: {message}", monitor.name));
             }
         }
         Ok(())
     }
 
-    fn broken_rule(&self, monitor: &MonitorPlan) -> Option<&'static str> {
+    fn find_violation(&self, monitor: &MonitorPlan) -> Option<&'static str> {
         let slowdown = monitor.slowdown.as_ref();
-        let phases = monitor.regions.values().chain(slowdown.map(|it| &it.phases));
+        let phases = monitor.regions.values().chain(slowdown.map(|slowdown| &slowdown.phases));
         let mut durations = phases.flatten().flatten();
-        let mut episodes = monitor.outage.into_iter().chain(slowdown.map(|it| it.time));
-        let is_within = |episode: Episode| {
+        let mut episodes = monitor.outage.into_iter().chain(slowdown.map(|slowdown| slowdown.time));
+        let is_within = |episode: RelativeRange| {
             let range = episode.range(Timestamp::UNIX_EPOCH);
             self.start(Timestamp::UNIX_EPOCH) < range.start
                 && !range.is_empty()
@@ -123,11 +124,11 @@ impl PastPlan {
 
         if !is_in_order || monitor.edits.iter().any(|edit| edit.0 < self.recent.0) {
             Some("`edits` must be in order, and lie within the past before its recent part")
-        } else if !durations.all(|ms| (0.0..=LONGEST_PHASE_MS).contains(ms)) {
+        } else if !durations.all(|ms| (0.0..=MAX_PHASE_MS).contains(ms)) {
             Some("a phase must take from 0 ms to a minute")
         } else if !episodes.all(is_within) {
             Some("an outage or slowdown must lie within the past, and end before its recent part")
-        } else if slowdown.is_some_and(|it| !monitor.regions.contains_key(&it.region)) {
+        } else if slowdown.is_some_and(|slowdown| !monitor.regions.contains_key(&slowdown.region)) {
             Some("the region of `slowdown` must be one of `regions`")
         } else {
             None
@@ -135,7 +136,7 @@ impl PastPlan {
     }
 }
 
-fn before(end: Timestamp, span: Span) -> Timestamp {
+fn time_before(end: Timestamp, span: Span) -> Timestamp {
     end.saturating_sub(TimeDelta::from_std(span.0))
 }
 
@@ -149,9 +150,9 @@ mod tests {
             "phases": [null, 1, null, 900, 1] } }] }"#;
 
     #[test]
-    fn invalid_plan_names_the_rule() {
+    fn validation_error_describes_violated_rule() {
         let validate = |text: &str| {
-            serde_json::from_str::<PastPlan>(text).expect("a plan").validate().map_err(|it| it.0)
+            serde_json::from_str::<HistoryPlan>(text).expect("a plan").validate().map_err(|error| error.0)
         };
         assert_eq!(validate(PLAN), Ok(()));
         for (valid, invalid, rule) in [

@@ -4,7 +4,7 @@
 //! it has no data until its next deadline, which is at least a full grace period after the
 //! downtime.
 
-use super::{NoData, Reported, by_reports, schedule};
+use super::{NoData, PingHistory, status_from_pings, schedule};
 use crate::time::Timestamp;
 use hyperverge_protocol::monitor::MonitorSpec;
 
@@ -13,32 +13,32 @@ pub const REPORT_LOST: &str = "report_lost";
 
 /// Returns the ping history as if a success had arrived at the end of each downtime that could have
 /// hidden a ping. Returns `None` if there was no such downtime.
-pub(super) fn presumed(spec: &MonitorSpec, reported: &Reported) -> Option<(Reported, NoData)> {
-    let mut presumed = Reported { absences: Vec::new(), ..reported.clone() };
+pub(super) fn assume_lost_pings(spec: &MonitorSpec, pings: &PingHistory) -> Option<(PingHistory, NoData)> {
+    let mut assumed = PingHistory { downtimes: Vec::new(), ..pings.clone() };
     let mut no_data: Option<NoData> = None;
-    let grace = schedule::millis(spec.heartbeat.grace);
+    let grace = schedule::span_to(spec.heartbeat.grace);
 
-    for absence in reported.absences.iter().filter(|_| reported.failure.is_none()) {
-        let expected = schedule::expected(spec, &presumed);
-        if absence.end <= expected.start || expected.end <= absence.start {
+    for downtime in pings.downtimes.iter().filter(|_| pings.failure.is_none()) {
+        let expected = schedule::expected_ping_window(spec, &assumed);
+        if downtime.end <= expected.start || expected.end <= downtime.start {
             continue;
         }
 
-        let since = by_reports(spec, &presumed, Timestamp::MIN).look_at;
-        let missing_since = since.max(absence.end.saturating_add(grace));
+        let since = status_from_pings(spec, &assumed, Timestamp::MIN).next_change_at;
+        let missing_since = since.max(downtime.end.saturating_add(grace));
         no_data.get_or_insert(NoData { since, missing_since, reason: REPORT_LOST });
         let reported_at = match spec.heartbeat.cron {
-            Some(_) if presumed.running().is_none() => absence.end.max(expected.start),
-            _ => absence.end,
+            Some(_) if assumed.running_since().is_none() => downtime.end.max(expected.start),
+            _ => downtime.end,
         };
-        (presumed.started_at, presumed.ended_at) = (None, Some(reported_at));
+        (assumed.started_at, assumed.ended_at) = (None, Some(reported_at));
     }
-    no_data.map(|no_data| (presumed, no_data))
+    no_data.map(|no_data| (assumed, no_data))
 }
 
 #[cfg(test)]
 mod tests {
-    use super::super::{Report, standing};
+    use super::super::{PingKind, job_status};
     use super::*;
     use crate::time::units::ts;
     use std::ops::Range;
@@ -53,19 +53,19 @@ mod tests {
     }
 
     /// Returns the state at each of `minutes` for a job that last pinged at minute 0.
-    fn states(spec: &MonitorSpec, absence: Range<i64>, minutes: [i64; 4]) -> [&'static str; 4] {
-        let absences =
-            vec![Range { start: ts(absence.start * MINUTE), end: ts(absence.end * MINUTE) }];
-        let reported = Reported { ended_at: Some(ts(0)), absences, ..Reported::default() };
+    fn states(spec: &MonitorSpec, downtime: Range<i64>, minutes: [i64; 4]) -> [&'static str; 4] {
+        let downtimes =
+            vec![Range { start: ts(downtime.start * MINUTE), end: ts(downtime.end * MINUTE) }];
+        let pings = PingHistory { ended_at: Some(ts(0)), downtimes, ..PingHistory::default() };
         minutes.map(|minute| {
-            let standing = standing(spec, &reported, ts(minute * MINUTE));
-            let no_data = standing.no_data.map(|no_data| no_data.reason);
-            standing.fault.map(|fault| fault.reason.word).or(no_data).unwrap_or("up")
+            let status = job_status(spec, &pings, ts(minute * MINUTE));
+            let no_data = status.no_data.map(|no_data| no_data.reason);
+            status.fault.map(|fault| fault.reason.word).or(no_data).unwrap_or("up")
         })
     }
 
     #[test]
-    fn report_in_an_absence_leaves_the_job_unknown_until_its_next_deadline() {
+    fn ping_due_during_downtime_leaves_job_unknown() {
         let (hourly, missed) = (spec(r#""interval": "1h""#), "heartbeat_missed");
         assert_eq!(
             states(&hourly, 55..62, [64, 65, 126, 127]),
@@ -79,27 +79,27 @@ mod tests {
     }
 
     #[test]
-    fn absence_at_another_time_excuses_nothing() {
+    fn unrelated_downtime_does_not_extend_deadline() {
         let (hourly, missed) = (spec(r#""interval": "1h""#), "heartbeat_missed");
-        for absence in [5..10, 66..70] {
-            assert_eq!(states(&hourly, absence, [64, 65, 70, 71]), ["up", missed, missed, missed]);
+        for downtime in [5..10, 66..70] {
+            assert_eq!(states(&hourly, downtime, [64, 65, 70, 71]), ["up", missed, missed, missed]);
         }
     }
 
     #[test]
-    fn job_without_any_report_is_unknown_until_its_first_deadline() {
-        let (hourly, reported) = (spec(r#""interval": "1h""#), Reported::default());
-        assert_eq!(standing(&hourly, &reported, ts(HOUR)).no_data.unwrap().reason, "pending");
-        assert!(standing(&hourly, &reported, ts(2 * HOUR)).fault.is_some());
+    fn new_job_is_unknown_until_first_deadline() {
+        let (hourly, pings) = (spec(r#""interval": "1h""#), PingHistory::default());
+        assert_eq!(job_status(&hourly, &pings, ts(HOUR)).no_data.unwrap().reason, "pending");
+        assert!(job_status(&hourly, &pings, ts(2 * HOUR)).fault.is_some());
     }
 
     #[test]
-    fn start_of_an_earlier_run_does_not_move_the_deadline() {
-        let (hourly, mut reported) = (spec(r#""interval": "1h""#), Reported::default());
-        for (report, at) in [(Report::Start, 0), (Report::Success, MINUTE), (Report::Success, HOUR)]
+    fn previous_run_start_does_not_affect_deadline() {
+        let (hourly, mut pings) = (spec(r#""interval": "1h""#), PingHistory::default());
+        for (kind, at) in [(PingKind::Start, 0), (PingKind::Success, MINUTE), (PingKind::Success, HOUR)]
         {
-            reported.take(&hourly, report, None, ts(at));
+            pings.record_ping(&hourly, kind, None, ts(at));
         }
-        assert_eq!(standing(&hourly, &reported, ts(HOUR)).due_at, ts(2 * HOUR));
+        assert_eq!(job_status(&hourly, &pings, ts(HOUR)).due_at, ts(2 * HOUR));
     }
 }

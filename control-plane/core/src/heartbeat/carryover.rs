@@ -3,8 +3,8 @@
 //! None of these events proves that the job works or changes its history. The preserved state is
 //! discarded when the next run ends.
 
-use super::flood::gravity;
-use super::{Fault, LastFault, NoData, REPORT_LOST, Reported, Standing, schedule, undelayed};
+use super::flood::fault_rank;
+use super::{JobFault, StoredFault, NoData, REPORT_LOST, PingHistory, JobStatus, schedule, immediate_status};
 use crate::time::Timestamp;
 use hyperverge_protocol::monitor::MonitorSpec;
 use hyperverge_protocol::probes::heartbeat::FAILED;
@@ -13,51 +13,53 @@ use serde::{Deserialize, Serialize};
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 pub struct Carryover {
     /// The earliest start time for a new fault.
-    at: Timestamp,
-    fault: Option<LastFault>,
+    #[serde(rename = "at")]
+created_at: Timestamp,
+    fault: Option<StoredFault>,
     /// When the job's state became unknown because a ping may have been lost.
-    lost_at: Option<Timestamp>,
+    #[serde(rename = "lost_at")]
+ping_lost_at: Option<Timestamp>,
     /// The earliest time at which the next ping can be due.
     pub(super) due_at: Option<Timestamp>,
 }
 
-impl Reported {
+impl PingHistory {
     /// Records that the monitor's spec changed from `before` to `after`.
-    pub fn edit(&mut self, before: &MonitorSpec, after: &MonitorSpec, now: Timestamp) {
+    pub fn apply_edit(&mut self, before: &MonitorSpec, after: &MonitorSpec, now: Timestamp) {
         let restarted = Self { watched_since: now, ..Self::default() };
         if !before.enabled || before.kind != after.kind {
             // No pings were expected before the edit, so none can be overdue. A failed run still
             // carries over.
             let failed =
-                self.failed().or(self.carried_failure()).filter(|_| before.kind == after.kind);
-            let fault = failed.map(|fault| Fault { since: now, ..fault }.into());
+                self.last_run_fault().or(self.carried_failure()).filter(|_| before.kind == after.kind);
+            let fault = failed.map(|fault| JobFault { since: now, ..fault }.into());
             *self = Self {
-                carryover: Some(Carryover { at: now, fault, lost_at: None, due_at: None }),
+                carryover: Some(Carryover { created_at: now, fault, ping_lost_at: None, due_at: None }),
                 ..restarted
             };
             return;
         }
 
-        let Standing { fault, due_at, no_data, .. } = undelayed(before, self, now);
-        let lost_at = no_data.map(|it| it.since);
+        let JobStatus { fault, due_at, no_data, .. } = immediate_status(before, self, now);
+        let ping_lost_at = no_data.map(|no_data| no_data.since);
         // A failed run takes precedence over other faults, because it must also survive a pause.
         let fault = self.carried_failure().or(fault);
-        let due_at = Some(due_at.min(schedule::due(after, &restarted)));
-        self.carryover = Some(Carryover { at: now, fault: fault.map(Into::into), lost_at, due_at });
+        let due_at = Some(due_at.min(schedule::next_due_at(after, &restarted)));
+        self.carryover = Some(Carryover { created_at: now, fault: fault.map(Into::into), ping_lost_at, due_at });
     }
 
-    fn carried_failure(&self) -> Option<Fault> {
-        self.carryover()?.fault.clone()?.fault().filter(|it| it.reason.word == FAILED.word)
+    fn carried_failure(&self) -> Option<JobFault> {
+        self.carryover()?.fault.clone()?.into_fault().filter(|fault| fault.reason.word == FAILED.word)
     }
 
     /// Preserves `fault` when a new run starts.
-    pub(super) fn carry(&mut self, fault: Fault, now: Timestamp) {
-        let due_at = self.carryover().and_then(|it| it.due_at);
-        let at = self.carryover().map_or(self.ended_at.unwrap_or(now).min(now), |it| it.at);
+    pub(super) fn carry_over_fault(&mut self, fault: JobFault, now: Timestamp) {
+        let due_at = self.carryover().and_then(|carryover| carryover.due_at);
+        let created_at = self.carryover().map_or(self.ended_at.unwrap_or(now).min(now), |carryover| carryover.created_at);
         self.carryover = Some(Carryover {
-            at,
+            created_at,
             fault: Some(self.carried_failure().unwrap_or(fault).into()),
-            lost_at: None,
+            ping_lost_at: None,
             due_at,
         });
     }
@@ -65,113 +67,113 @@ impl Reported {
     /// Returns the carryover unless a run has ended since it was created. Older versions don't
     /// clear it when a run ends.
     pub(super) fn carryover(&self) -> Option<&Carryover> {
-        self.carryover.as_ref().filter(|it| self.ended_at.is_none_or(|ended| ended <= it.at))
+        self.carryover.as_ref().filter(|carryover| self.ended_at.is_none_or(|ended| ended <= carryover.created_at))
     }
 }
 
 impl Carryover {
-    pub(super) fn apply(&self, standing: Standing) -> Standing {
-        let new = standing.fault.map(|it| Fault { since: it.since.max(self.at), ..it });
-        let fault = match (self.fault.clone().and_then(LastFault::fault), new) {
+    pub(super) fn apply(&self, status: JobStatus) -> JobStatus {
+        let new = status.fault.map(|fault| JobFault { since: fault.since.max(self.created_at), ..fault });
+        let fault = match (self.fault.clone().and_then(StoredFault::into_fault), new) {
             (Some(old), Some(new)) if old.state == new.state => {
-                Some(Fault { since: old.since, ..new })
+                Some(JobFault { since: old.since, ..new })
             }
-            (old, new) => std::cmp::max_by_key(old, new, |it| gravity(it.as_ref())),
+            (old, new) => std::cmp::max_by_key(old, new, |fault| fault_rank(fault.as_ref())),
         };
-        let lost = |since| NoData { since, missing_since: standing.look_at, reason: REPORT_LOST };
-        Standing {
-            no_data: standing.no_data.or(self.lost_at.map(lost)).filter(|_| fault.is_none()),
+        let lost_ping = |since| NoData { since, missing_since: status.next_change_at, reason: REPORT_LOST };
+        JobStatus {
+            no_data: status.no_data.or(self.ping_lost_at.map(lost_ping)).filter(|_| fault.is_none()),
             fault,
-            ..standing
+            ..status
         }
     }
 }
 
 #[cfg(test)]
 mod tests {
-    use super::super::tests::job;
-    use super::super::{Report, standing};
+    use super::super::tests::heartbeat_spec;
+    use super::super::{PingKind, job_status};
     use super::*;
     use crate::time::units::ts;
     use hyperverge_protocol::duration::Span;
 
     const MINUTE: i64 = 60_000;
 
-    fn every(minutes: u64) -> MonitorSpec {
+    fn spec_with_interval(minutes: u64) -> MonitorSpec {
         MonitorSpec {
             interval: Span::from_secs(60 * minutes),
-            ..job(r#""grace": "5m", "warn_after": "1m""#)
+            ..heartbeat_spec(r#""grace": "5m", "warn_after": "1m""#)
         }
     }
 
-    fn reported(report: Report) -> Reported {
-        let mut reported = Reported::default();
-        reported.take(&every(60), report, None, ts(0));
-        reported
+    fn history_with(kind: PingKind) -> PingHistory {
+        let mut pings = PingHistory::default();
+        pings.record_ping(&spec_with_interval(60), kind, None, ts(0));
+        pings
     }
 
     /// Returns the job's reason code, and the minute at which the job entered that state.
-    fn state(spec: &MonitorSpec, reported: &Reported, minute: i64) -> (&'static str, i64) {
-        let Standing { fault, no_data, .. } = standing(spec, reported, ts(minute * MINUTE));
-        let fault = fault.map(|it| (it.reason.word, it.since.as_millis() / MINUTE));
-        fault.or(no_data.map(|it| (it.reason, it.since.as_millis() / MINUTE))).unwrap_or(("up", 0))
+    fn state(spec: &MonitorSpec, pings: &PingHistory, minute: i64) -> (&'static str, i64) {
+        let JobStatus { fault, no_data, .. } = job_status(spec, pings, ts(minute * MINUTE));
+        let fault = fault.map(|fault| (fault.reason.word, fault.since.as_millis() / MINUTE));
+        fault.or(no_data.map(|no_data| (no_data.reason, no_data.since.as_millis() / MINUTE))).unwrap_or(("up", 0))
     }
 
     #[test]
-    fn longer_interval_keeps_the_fault_until_a_success() {
+    fn longer_interval_keeps_fault_until_success() {
         for (minute, fault) in [(62, ("heartbeat_late", 61)), (70, ("heartbeat_missed", 65))] {
-            let (mut reported, daily) = (reported(Report::Success), every(1_440));
-            reported.edit(&every(60), &daily, ts(minute * MINUTE));
-            reported.edit(&daily, &daily, ts(80 * MINUTE));
-            assert_eq!(state(&daily, &reported, 90), fault);
-            reported.take(&daily, Report::Success, None, ts(91 * MINUTE));
-            assert_eq!(state(&daily, &reported, 91).0, "up");
+            let (mut pings, daily) = (history_with(PingKind::Success), spec_with_interval(1_440));
+            pings.apply_edit(&spec_with_interval(60), &daily, ts(minute * MINUTE));
+            pings.apply_edit(&daily, &daily, ts(80 * MINUTE));
+            assert_eq!(state(&daily, &pings, 90), fault);
+            pings.record_ping(&daily, PingKind::Success, None, ts(91 * MINUTE));
+            assert_eq!(state(&daily, &pings, 91).0, "up");
         }
     }
 
     #[test]
-    fn shorter_interval_counts_from_the_edit() {
-        let mut reported = reported(Report::Success);
-        reported.edit(&every(60), &every(10), ts(30 * MINUTE));
-        assert_eq!(state(&every(10), &reported, 40).0, "up");
-        assert_eq!(state(&every(10), &reported, 50), ("heartbeat_missed", 45));
+    fn shorter_interval_is_measured_from_edit() {
+        let mut pings = history_with(PingKind::Success);
+        pings.apply_edit(&spec_with_interval(60), &spec_with_interval(10), ts(30 * MINUTE));
+        assert_eq!(state(&spec_with_interval(10), &pings, 40).0, "up");
+        assert_eq!(state(&spec_with_interval(10), &pings, 50), ("heartbeat_missed", 45));
     }
 
     #[test]
-    fn other_edit_keeps_the_deadline() {
-        let mut reported = reported(Report::Success);
-        reported.edit(&every(60), &every(60), ts(30 * MINUTE));
-        assert_eq!(state(&every(60), &reported, 66), ("heartbeat_missed", 65));
+    fn unrelated_edit_keeps_deadline() {
+        let mut pings = history_with(PingKind::Success);
+        pings.apply_edit(&spec_with_interval(60), &spec_with_interval(60), ts(30 * MINUTE));
+        assert_eq!(state(&spec_with_interval(60), &pings, 66), ("heartbeat_missed", 65));
     }
 
     #[test]
-    fn edit_does_not_find_a_lost_report() {
-        let mut reported = reported(Report::Success);
-        reported.absences.push(ts(55 * MINUTE)..ts(62 * MINUTE));
-        reported.edit(&every(60), &every(1_440), ts(70 * MINUTE));
-        assert_eq!(state(&every(1_440), &reported, 80), (REPORT_LOST, 61));
+    fn edit_preserves_lost_ping_state() {
+        let mut pings = history_with(PingKind::Success);
+        pings.downtimes.push(ts(55 * MINUTE)..ts(62 * MINUTE));
+        pings.apply_edit(&spec_with_interval(60), &spec_with_interval(1_440), ts(70 * MINUTE));
+        assert_eq!(state(&spec_with_interval(1_440), &pings, 80), (REPORT_LOST, 61));
     }
 
     #[test]
-    fn start_is_no_recovery() {
-        let (spec, mut late) = (every(60), reported(Report::Success));
-        late.take(&spec, Report::Start, None, ts(62 * MINUTE));
+    fn start_ping_does_not_clear_fault() {
+        let (spec, mut late) = (spec_with_interval(60), history_with(PingKind::Success));
+        late.record_ping(&spec, PingKind::Start, None, ts(62 * MINUTE));
         assert_eq!(state(&spec, &late, 63), ("heartbeat_late", 61));
-        assert_eq!(state(&spec, &reported(Report::Start), 1).0, "pending");
+        assert_eq!(state(&spec, &history_with(PingKind::Start), 1).0, "pending");
     }
 
     #[test]
-    fn pause_keeps_a_failure_and_forgets_a_deadline() {
-        let paused = MonitorSpec { enabled: false, ..every(60) };
-        for (report, reason) in
-            [(Report::Failure, "heartbeat_failed"), (Report::Success, "pending")]
+    fn pause_keeps_failure_but_resets_deadline() {
+        let paused = MonitorSpec { enabled: false, ..spec_with_interval(60) };
+        for (kind, reason) in
+            [(PingKind::Failure, "heartbeat_failed"), (PingKind::Success, "pending")]
         {
-            let mut reported = reported(report);
+            let mut pings = history_with(kind);
             for minute in [10, 200] {
-                reported.edit(&every(60), &paused, ts(minute * MINUTE));
-                reported.edit(&paused, &every(60), ts((minute + 100) * MINUTE));
+                pings.apply_edit(&spec_with_interval(60), &paused, ts(minute * MINUTE));
+                pings.apply_edit(&paused, &spec_with_interval(60), ts((minute + 100) * MINUTE));
             }
-            assert_eq!(state(&every(60), &reported, 301), (reason, 300));
+            assert_eq!(state(&spec_with_interval(60), &pings, 301), (reason, 300));
         }
     }
 }

@@ -16,7 +16,7 @@ use jiff::civil::DateTime;
 use jiff::tz::TimeZone;
 
 /// Aliases that can be used instead of a five-field expression.
-const NAMED: [(&str, &str); 7] = [
+const ALIASES: [(&str, &str); 7] = [
     ("@hourly", "0 * * * *"),
     ("@daily", "0 0 * * *"),
     ("@midnight", "0 0 * * *"),
@@ -26,17 +26,17 @@ const NAMED: [(&str, &str); 7] = [
     ("@annually", "0 0 1 1 *"),
 ];
 /// The minimum and maximum value of each field.
-const RANGES: [(u32, u32); 5] = [(0, 59), (0, 23), (1, 31), (1, 12), (0, 7)];
+const FIELD_RANGES: [(u32, u32); 5] = [(0, 59), (0, 23), (1, 31), (1, 12), (0, 7)];
 const SECOND: SignedDuration = SignedDuration::from_secs(1);
 
 /// Full day and month names, of which Debian's cron only reads the first three letters.
 const LONG_NAMES: &str = "monday tuesday wednesday thursday friday saturday sunday january february \
     march april june july august september october november december";
 
-fn with_short_names(line: &str) -> String {
+fn abbreviate_names(expression: &str) -> String {
     let names = LONG_NAMES.split_whitespace();
-    names.fold(line.to_ascii_uppercase(), |line, name| {
-        line.replace(&name.to_ascii_uppercase(), &name[..3].to_ascii_uppercase())
+    names.fold(expression.to_ascii_uppercase(), |text, name| {
+        text.replace(&name.to_ascii_uppercase(), &name[..3].to_ascii_uppercase())
     })
 }
 
@@ -44,15 +44,15 @@ fn with_short_names(line: &str) -> String {
 #[derive(Debug)]
 pub struct Crontab {
     pattern: Cron,
-    is_fixed: bool,
+    is_fixed_time: bool,
     zone: TimeZone,
 }
 
 impl Crontab {
     /// Parses a five-field cron expression, or an alias such as `@daily`.
     pub fn parse(line: &str, zone: TimeZone) -> Option<Self> {
-        let named = NAMED.iter().find(|(name, _)| line.trim().eq_ignore_ascii_case(name));
-        let fields: Vec<&str> = named.map_or(line, |(_, line)| line).split_whitespace().collect();
+        let alias = ALIASES.iter().find(|(name, _)| line.trim().eq_ignore_ascii_case(name));
+        let fields: Vec<&str> = alias.map_or(line, |(_, line)| line).split_whitespace().collect();
         let [minute, hour, day, _, weekday] = fields[..] else { return None };
 
         let parser = CronParser::builder()
@@ -62,30 +62,30 @@ impl Crontab {
             // As in cron, matching either the day of month or the weekday is enough, unless one of
             // them starts with `*`.
             .dom_and_dow(day.starts_with('*') || weekday.starts_with('*'));
-        let fields: Vec<String> = fields.iter().zip(RANGES).map(without_long_steps).collect();
-        let pattern = parser.build().parse(&with_short_names(&fields.join(" "))).ok()?;
-        Some(Self { pattern, is_fixed: !minute.starts_with('*') && !hour.starts_with('*'), zone })
+        let fields: Vec<String> = fields.iter().zip(FIELD_RANGES).map(normalise_oversized_steps).collect();
+        let pattern = parser.build().parse(&abbreviate_names(&fields.join(" "))).ok()?;
+        Some(Self { pattern, is_fixed_time: !minute.starts_with('*') && !hour.starts_with('*'), zone })
     }
 
     /// Returns the first run after the given time, or `None` if the expression never matches (such
     /// as 30 February).
-    pub fn next(&self, after_ms: Timestamp) -> Option<Timestamp> {
+    pub fn next_after(&self, after: Timestamp) -> Option<Timestamp> {
         let mut from = jiff::Timestamp::from_second(
-            after_ms.div_euclid(TimeDelta::from_secs(1)).checked_add(1)?,
+            after.div_euclid(TimeDelta::from_secs(1)).checked_add(1)?,
         )
         .ok()?;
         loop {
             let offset = self.zone.to_offset(from);
-            let wall = self.on_wall_clock(offset.to_datetime(from))?;
-            let at = offset.to_timestamp(wall).ok()?;
-            match self.zone.following(from).next().filter(|change| change.timestamp() <= at) {
-                Some(change) => {
-                    from = change.timestamp();
-                    if self.is_fixed && wall < change.offset().to_datetime(from) {
+            let local_time = self.next_local_match(offset.to_datetime(from))?;
+            let at = offset.to_timestamp(local_time).ok()?;
+            match self.zone.following(from).next().filter(|transition| transition.timestamp() <= at) {
+                Some(transition) => {
+                    from = transition.timestamp();
+                    if self.is_fixed_time && local_time < transition.offset().to_datetime(from) {
                         return Some(Timestamp::from_millis(from.as_millisecond()));
                     }
                 }
-                None if self.is_fixed && self.zone.to_timestamp(wall).ok()? < at => {
+                None if self.is_fixed_time && self.zone.to_timestamp(local_time).ok()? < at => {
                     from = at.checked_add(SECOND).ok()?;
                 }
                 None => return Some(Timestamp::from_millis(at.as_millisecond())),
@@ -94,7 +94,7 @@ impl Crontab {
     }
 
     /// Returns the first matching wall clock time at or after `from`.
-    fn on_wall_clock(&self, from: DateTime) -> Option<DateTime> {
+    fn next_local_match(&self, from: DateTime) -> Option<DateTime> {
         // Convert through a string, because croner depends on a different version of jiff.
         let from: croner_jiff::civil::DateTime = from.to_string().parse().ok()?;
         self.pattern.find_next_occurrence(&from, true).ok()?.to_string().parse().ok()
@@ -103,7 +103,7 @@ impl Crontab {
 
 /// Replaces a step that exceeds its field's range, such as `*/60`, with the range's first value, as
 /// cron does.
-fn without_long_steps((field, (first, last)): (&&str, (u32, u32))) -> String {
+fn normalise_oversized_steps((field, (first, last)): (&&str, (u32, u32))) -> String {
     let normalise = |item: &str| match item.split_once('/') {
         Some((range, step)) if step.parse().is_ok_and(|step: u32| step > last - first) => {
             range.split('-').next().unwrap_or(range).replace('*', &first.to_string())
@@ -119,8 +119,8 @@ mod tests {
     use crate::time::units::ts;
 
     #[test]
-    fn line_runs_when_cron_runs_it() {
-        let ms = |text: &str| text.parse::<jiff::Timestamp>().expect("a time").as_millisecond();
+    fn next_run_matches_debian_cron() {
+        let parse_time = |text: &str| text.parse::<jiff::Timestamp>().expect("a time").as_millisecond();
         for (line, after, next) in [
             ("30 2 * * *", "2027-10-31T02:30+02", "2027-11-01T02:30+01"),
             ("30 2 * * *", "2027-10-31T02:10+01", "2027-11-01T02:30+01"),
@@ -134,8 +134,8 @@ mod tests {
         ] {
             let crontab = Crontab::parse(line, TimeZone::get("Europe/Berlin").expect("a zone"));
             assert_eq!(
-                crontab.and_then(|it| it.next(ts(ms(after)))),
-                Some(ts(ms(next))),
+                crontab.and_then(|crontab| crontab.next_after(ts(parse_time(after)))),
+                Some(ts(parse_time(next))),
                 "{line} after {after}"
             );
         }

@@ -15,7 +15,7 @@ use crate::assignment::Slots;
 use crate::correlation::{MonitorRegion, RegionAssignment, RegionState, StateRow};
 use crate::secrets::MARKER;
 use crate::time::{TimeDelta, Timestamp};
-use crate::time_text::utc;
+use crate::time_text::format_utc;
 use crate::words::words;
 use description::{Description, encode_failed_run};
 use hyperverge_protocol::failure::Observed;
@@ -23,17 +23,17 @@ use hyperverge_protocol::monitor::MonitorSpec;
 use hyperverge_protocol::probes::ReasonInfo;
 use hyperverge_protocol::probes::heartbeat::{FAILED, LATE, RAN_TOO_LONG, MISSED};
 use hyperverge_protocol::redaction::Redactor;
-use schedule::millis;
+use schedule::span_to;
 use std::ops::Range;
 
 pub use absence::REPORT_LOST;
 pub use carryover::Carryover;
 pub use crontab::Crontab;
-pub use flood::{LastFault, Recoveries};
-pub use schedule::problems;
+pub use flood::{StoredFault, RecoveryLimiter};
+pub use schedule::validate_schedule;
 
 /// The placeholder region name for a job. This is not a valid name for a real region.
-pub const JOB: &str = "the job";
+pub const JOB_REGION_NAME: &str = "the job";
 
 /// Redacts the ping URL's key from a job's log. Scripts that trace their commands print the key,
 /// and logs are visible to viewers.
@@ -43,18 +43,18 @@ pub fn redact_log(log: &str, key: &str) -> String {
 
 /// Returns the end of a job's log, truncated to fit in a notification. The end usually shows why
 /// the job failed.
-pub fn last_words(log: &str) -> String {
-    const CHARS: usize = 280;
-    let log = without_colours(log);
+pub fn log_tail(log: &str) -> String {
+    const MAX_CHARS: usize = 280;
+    let log = strip_ansi_colours(log);
     let log = log.trim();
-    match log.char_indices().nth_back(CHARS - 1).filter(|(at, _)| *at > 0) {
-        Some((at, _)) => format!("…{}", &log[at..]),
+    match log.char_indices().nth_back(MAX_CHARS - 1).filter(|(index, _)| *index > 0) {
+        Some((index, _)) => format!("…{}", &log[index..]),
         None => log.to_owned(),
     }
 }
 
 /// Removes ANSI colour escape sequences.
-fn without_colours(log: &str) -> String {
+fn strip_ansi_colours(log: &str) -> String {
     let mut parts = log.split("\u{1b}[");
     let first = parts.next().unwrap_or_default();
     let is_code = |c: char| c.is_ascii_digit() || c == ';';
@@ -65,7 +65,7 @@ fn without_colours(log: &str) -> String {
 
 /// The kind of ping sent by a job.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
-pub enum Report {
+pub enum PingKind {
     Start,
     Success,
     Failure,
@@ -73,7 +73,7 @@ pub enum Report {
     Log,
 }
 words!(
-    Report,
+    PingKind as Report,
     "report of a job",
     Start = "start",
     Success = "success",
@@ -83,29 +83,29 @@ words!(
 
 /// The state accumulated from a job's recent pings.
 #[derive(Debug, Clone, Default, PartialEq, Eq)]
-pub struct Reported {
+pub struct PingHistory {
     /// When the monitor started expecting pings.
     pub watched_since: Timestamp,
     pub started_at: Option<Timestamp>,
     pub ended_at: Option<Timestamp>,
     /// The failure message, if the last run failed.
     pub failure: Option<String>,
-    pub recoveries: Recoveries,
+    pub recoveries: RecoveryLimiter,
     pub carryover: Option<Carryover>,
     /// Periods since the last ping during which no control plane could receive pings, oldest first.
-    pub absences: Vec<Range<Timestamp>>,
+    pub downtimes: Vec<Range<Timestamp>>,
 }
 
 /// A job's health at a point in time.
 #[derive(Debug, Clone, PartialEq, Eq)]
-pub struct Standing {
+pub struct JobStatus {
     /// When the next ping is due.
     pub due_at: Timestamp,
     /// When the status will change unless a ping arrives. Set to the maximum time if the job is
     /// already down.
-    pub look_at: Timestamp,
+    pub next_change_at: Timestamp,
     /// Why the job is down or degraded, if it is.
-    pub fault: Option<Fault>,
+    pub fault: Option<JobFault>,
     /// Set if the job has no known fault, but no ping confirms that it is healthy.
     pub no_data: Option<NoData>,
 }
@@ -121,7 +121,7 @@ pub struct NoData {
 
 /// The reason why a job is down or degraded.
 #[derive(Debug, Clone, PartialEq, Eq)]
-pub struct Fault {
+pub struct JobFault {
     pub state: RegionState,
     pub since: Timestamp,
     pub reason: &'static ReasonInfo,
@@ -130,144 +130,144 @@ pub struct Fault {
     pub summary: Option<String>,
 }
 
-impl Reported {
+impl PingHistory {
     /// Records a ping. An `exit_code` of 0 means success.
-    pub fn take(
+    pub fn record_ping(
         &mut self,
         spec: &MonitorSpec,
-        report: Report,
+        kind: PingKind,
         exit_code: Option<i64>,
         now: Timestamp,
     ) {
-        let before = undelayed(spec, self, now).fault;
-        if let Some(fault) = before.clone().filter(|_| report == Report::Start) {
-            self.carry(fault, now);
+        let before = immediate_status(spec, self, now).fault;
+        if let Some(fault) = before.clone().filter(|_| kind == PingKind::Start) {
+            self.carry_over_fault(fault, now);
         }
-        self.record(report, exit_code, now);
-        let after = undelayed(spec, self, now).fault;
-        self.recoveries.note(before, after.as_ref(), now);
+        self.update_run(kind, exit_code, now);
+        let after = immediate_status(spec, self, now).fault;
+        self.recoveries.record_change(before, after.as_ref(), now);
     }
 
     /// Updates the run's start and end times, preserving the order of pings that arrive in the same
     /// millisecond.
-    fn record(&mut self, report: Report, exit_code: Option<i64>, now: Timestamp) {
-        let failure = match (report, exit_code) {
-            (Report::Start, _) => {
+    fn update_run(&mut self, kind: PingKind, exit_code: Option<i64>, now: Timestamp) {
+        let failure = match (kind, exit_code) {
+            (PingKind::Start, _) => {
                 self.started_at =
                     Some(now).max(self.ended_at.map(|ended| ended + TimeDelta::MILLISECOND));
                 return;
             }
-            (Report::Log, _) => return,
-            (Report::Success, _) => None,
-            (Report::Failure, code) => Some(encode_failed_run(code)),
+            (PingKind::Log, _) => return,
+            (PingKind::Success, _) => None,
+            (PingKind::Failure, code) => Some(encode_failed_run(code)),
         };
         // Clear the start time if it belongs to a previous run.
-        (self.started_at, self.carryover) = (self.running(), None);
+        (self.started_at, self.carryover) = (self.running_since(), None);
         (self.ended_at, self.failure) = (Some(now).max(self.started_at), failure);
     }
 
     /// Returns the time of the last ping, or the start of monitoring if there hasn't been a ping.
-    pub fn last_at(&self) -> Timestamp {
+    pub fn last_activity_at(&self) -> Timestamp {
         self.started_at.max(self.ended_at).unwrap_or(self.watched_since)
     }
 
     /// Returns the fault from the last run, if that run failed.
-    fn failed(&self) -> Option<Fault> {
+    fn last_run_fault(&self) -> Option<JobFault> {
         let (stored, since) = self.failure.as_deref().zip(self.ended_at)?;
         let Description { message, summary } = Description::failed_run(stored);
-        Some(Fault { state: RegionState::Down, since, reason: &FAILED, message, summary })
+        Some(JobFault { state: RegionState::Down, since, reason: &FAILED, message, summary })
     }
 
     /// Returns when the current run started, or `None` if the job isn't running.
-    fn running(&self) -> Option<Timestamp> {
-        self.started_at.filter(|began| self.ended_at.is_none_or(|ended| ended < *began))
+    fn running_since(&self) -> Option<Timestamp> {
+        self.started_at.filter(|started| self.ended_at.is_none_or(|ended| ended < *started))
     }
 }
 
 /// Returns the job's status at `now`.
-pub fn standing(spec: &MonitorSpec, reported: &Reported, now: Timestamp) -> Standing {
-    reported.recoveries.delay(undelayed(spec, reported, now), now)
+pub fn job_status(spec: &MonitorSpec, pings: &PingHistory, now: Timestamp) -> JobStatus {
+    pings.recoveries.apply_delay(immediate_status(spec, pings, now), now)
 }
 
 /// Returns the job's status without applying any delay to recoveries.
-fn undelayed(spec: &MonitorSpec, reported: &Reported, now: Timestamp) -> Standing {
-    let mut standing = by_reports(spec, reported, now);
-    if let Some((presumed, no_data)) = absence::presumed(spec, reported) {
-        let later = by_reports(spec, &presumed, now);
+fn immediate_status(spec: &MonitorSpec, pings: &PingHistory, now: Timestamp) -> JobStatus {
+    let mut status = status_from_pings(spec, pings, now);
+    if let Some((assumed_pings, no_data)) = absence::assume_lost_pings(spec, pings) {
+        let assumed_status = status_from_pings(spec, &assumed_pings, now);
         if no_data.since <= now {
-            let Description { message, summary } = overdue(reported, later.due_at);
-            let fault = later.fault.map(|fault| Fault { message, summary, ..fault });
-            standing = Standing { no_data: fault.is_none().then_some(no_data), fault, ..later };
+            let Description { message, summary } = overdue_message(pings, assumed_status.due_at);
+            let fault = assumed_status.fault.map(|fault| JobFault { message, summary, ..fault });
+            status = JobStatus { no_data: fault.is_none().then_some(no_data), fault, ..assumed_status };
         }
     }
 
-    if reported.ended_at.is_none() && standing.fault.is_none() {
-        let (since, missing_since) = (reported.watched_since, standing.look_at);
-        standing.no_data = Some(NoData { since, missing_since, reason: "pending" });
+    if pings.ended_at.is_none() && status.fault.is_none() {
+        let (since, missing_since) = (pings.watched_since, status.next_change_at);
+        status.no_data = Some(NoData { since, missing_since, reason: "pending" });
     }
-    reported.carryover().into_iter().fold(standing, |standing, it| it.apply(standing))
+    pings.carryover().into_iter().fold(status, |status, carryover| carryover.apply(status))
 }
 
-fn overdue(reported: &Reported, due_at: Timestamp) -> Description {
-    let last = reported.ended_at.map(|ended| format!("no report since {}", utc(ended)));
+fn overdue_message(pings: &PingHistory, due_at: Timestamp) -> Description {
+    let last = pings.ended_at.map(|ended| format!("no report since {}", format_utc(ended)));
     let last = last.unwrap_or_else(|| "no report yet".to_owned());
-    Description::new(last, &format!("by {}", utc(due_at)))
+    Description::new(last, &format!("by {}", format_utc(due_at)))
 }
 
 /// Returns the job's status based only on its latest pings.
-fn by_reports(spec: &MonitorSpec, reported: &Reported, now: Timestamp) -> Standing {
+fn status_from_pings(spec: &MonitorSpec, pings: &PingHistory, now: Timestamp) -> JobStatus {
     let options = &spec.heartbeat;
-    let due_at = schedule::due(spec, reported);
-    let missed_at = due_at.saturating_add(millis(options.grace));
-    let late_at = options.warn_after.map(|late| due_at.saturating_add(millis(late)));
-    let running = reported.running();
-    let long_at = running.map(|began| began.saturating_add(millis(options.max_run)));
-    let faulty = |state, since, reason, Description { message, summary }| {
-        let fault = Fault { state, since, reason, message, summary };
-        Standing { due_at, look_at: Timestamp::MAX, fault: Some(fault), no_data: None }
+    let due_at = schedule::next_due_at(spec, pings);
+    let missed_at = due_at.saturating_add(span_to(options.grace));
+    let late_at = options.warn_after.map(|warn_after| due_at.saturating_add(span_to(warn_after)));
+    let running_since = pings.running_since();
+    let run_deadline = running_since.map(|started_at| started_at.saturating_add(span_to(options.max_run)));
+    let with_fault = |state, since, reason, Description { message, summary }| {
+        let fault = JobFault { state, since, reason, message, summary };
+        JobStatus { due_at, next_change_at: Timestamp::MAX, fault: Some(fault), no_data: None }
     };
 
-    if let (Some(began), Some(long_at)) = (running, long_at.filter(|at| *at <= now)) {
-        let (began, most) = (utc(began), options.max_run);
+    if let (Some(started_at), Some(run_deadline)) = (running_since, run_deadline.filter(|at| *at <= now)) {
+        let (started_at, max_run) = (format_utc(started_at), options.max_run);
         let message =
-            Description::new(format!("running since {began}"), &format!("to end within {most}"));
-        return faulty(RegionState::Down, long_at, &RAN_TOO_LONG, message);
+            Description::new(format!("running since {started_at}"), &format!("to end within {max_run}"));
+        return with_fault(RegionState::Down, run_deadline, &RAN_TOO_LONG, message);
     }
-    if let Some(Fault { state, since, reason, message, summary }) = reported.failed() {
-        return faulty(state, since, reason, Description { message, summary });
+    if let Some(JobFault { state, since, reason, message, summary }) = pings.last_run_fault() {
+        return with_fault(state, since, reason, Description { message, summary });
     }
     // A run that started on time is never reported as missed, however long it takes.
-    if let Some(long_at) = long_at.filter(|_| running.is_some_and(|began| began < missed_at)) {
-        return Standing { due_at, look_at: long_at, fault: None, no_data: None };
+    if let Some(run_deadline) = run_deadline.filter(|_| running_since.is_some_and(|started_at| started_at < missed_at)) {
+        return JobStatus { due_at, next_change_at: run_deadline, fault: None, no_data: None };
     }
 
-    let message = || overdue(reported, due_at);
+    let message = || overdue_message(pings, due_at);
     match late_at {
-        _ if missed_at <= now => faulty(RegionState::Down, missed_at, &MISSED, message()),
+        _ if missed_at <= now => with_fault(RegionState::Down, missed_at, &MISSED, message()),
         Some(at) if at <= now => {
-            Standing { look_at: missed_at, ..faulty(RegionState::Degraded, at, &LATE, message()) }
+            JobStatus { next_change_at: missed_at, ..with_fault(RegionState::Degraded, at, &LATE, message()) }
         }
-        _ => Standing { due_at, look_at: late_at.unwrap_or(missed_at), fault: None, no_data: None },
+        _ => JobStatus { due_at, next_change_at: late_at.unwrap_or(missed_at), fault: None, no_data: None },
     }
 }
 
 /// Represents a job's status at `now` as its monitor's only region.
-pub fn seat(revision: i64, standing: Standing, now: Timestamp) -> MonitorRegion {
+pub fn job_region(revision: i64, status: JobStatus, now: Timestamp) -> MonitorRegion {
     let missing_since =
-        standing.no_data.as_ref().map_or(Timestamp::UNIX_EPOCH, |no_data| no_data.missing_since);
-    let summary = standing.fault.as_ref().and_then(|fault| fault.summary.clone());
-    let fault = standing.fault.map(|it| (it.state, it.since, it.reason.word, Some(it.message)));
-    let no_data = standing.no_data.map(|it| (RegionState::Unknown, it.since, it.reason, None));
+        status.no_data.as_ref().map_or(Timestamp::UNIX_EPOCH, |no_data| no_data.missing_since);
+    let summary = status.fault.as_ref().and_then(|fault| fault.summary.clone());
+    let fault = status.fault.map(|fault| (fault.state, fault.since, fault.reason.word, Some(fault.message)));
+    let no_data = status.no_data.map(|no_data| (RegionState::Unknown, no_data.since, no_data.reason, None));
     let row = fault.or(no_data).map(|(state, since, reason, message)| StateRow {
         revision,
         state,
         since: Some(since),
         failures: u32::from(state != RegionState::Unknown),
         successes: 0,
-        streak_began: Some(since),
-        newest_slot: 0,
-        newest_at: None,
-        broken_at: None,
+        streak_started_at: Some(since),
+        latest_slot: 0,
+        latest_check_at: None,
+        streak_broken_at: None,
         confirmation: None,
         observed_at: Some(now),
         reason: Some(reason.to_owned()),
@@ -275,24 +275,24 @@ pub fn seat(revision: i64, standing: Standing, now: Timestamp) -> MonitorRegion 
         failure: summary.map(|summary| Box::new(Observed::Summary(summary).into())),
     });
 
-    let held = RegionAssignment {
+    let assignment = RegionAssignment {
         revision,
         first_slot: 0,
         // Anchor the first slot at `missing_since`, because no data counts as missing before the
         // first slot.
         slots: Slots::new(missing_since, TimeDelta::from_secs(1)),
-        predecessor_through: Some(now),
+        predecessor_complete_through: Some(now),
         complete_through: Some(now),
         distrusted: false,
     };
     MonitorRegion {
-        region: JOB.to_owned(),
+        region: JOB_REGION_NAME.to_owned(),
         region_id: None,
-        held: Some(held),
+        assignment: Some(assignment),
         row,
-        differs: None,
-        no_vote: None,
-        rate: None,
+        mismatch: None,
+        vote_exclusion: None,
+        failure_rate: None,
     }
 }
 
@@ -303,7 +303,7 @@ mod tests {
 
     const MINUTE: i64 = 60_000;
 
-    pub(super) fn job(options: &str) -> MonitorSpec {
+    pub(super) fn heartbeat_spec(options: &str) -> MonitorSpec {
         let json = format!(
             r#"{{"name": "a", "kind": "heartbeat", "target": "a job", "interval": "1h",
                 "heartbeat": {{{options}}}}}"#
@@ -313,64 +313,64 @@ mod tests {
 
     /// Returns the fault's reason code and the start of its message, or an empty string if there is
     /// no fault.
-    fn fault(spec: &MonitorSpec, reported: &Reported, now: i64) -> String {
-        let fault = standing(spec, reported, ts(now * MINUTE)).fault;
+    fn fault_summary(spec: &MonitorSpec, pings: &PingHistory, minute: i64) -> String {
+        let fault = job_status(spec, pings, ts(minute * MINUTE)).fault;
         fault.map_or_else(String::new, |fault| {
             format!("{}: {}", fault.reason.word, fault.message.split(',').next().unwrap_or(""))
         })
     }
 
     #[test]
-    fn late_missed_too_long_and_failed_are_different() {
-        let spec = job(r#""grace": "10m", "warn_after": "5m", "max_run": "30m""#);
-        let mut reported = Reported::default();
-        assert_eq!(fault(&spec, &reported, 64), "");
-        assert_eq!(fault(&spec, &reported, 65), "heartbeat_late: no report yet");
-        assert_eq!(fault(&spec, &reported, 70), "heartbeat_missed: no report yet");
+    fn distinguishes_late_missed_overrunning_and_failed_runs() {
+        let spec = heartbeat_spec(r#""grace": "10m", "warn_after": "5m", "max_run": "30m""#);
+        let mut pings = PingHistory::default();
+        assert_eq!(fault_summary(&spec, &pings, 64), "");
+        assert_eq!(fault_summary(&spec, &pings, 65), "heartbeat_late: no report yet");
+        assert_eq!(fault_summary(&spec, &pings, 70), "heartbeat_missed: no report yet");
 
-        reported.take(&spec, Report::Start, None, ts(71 * MINUTE));
-        assert_eq!(fault(&spec, &reported, 72), "heartbeat_missed: no report yet");
-        reported.take(&spec, Report::Success, None, ts(80 * MINUTE));
-        assert_eq!(fault(&spec, &reported, 81), "");
+        pings.record_ping(&spec, PingKind::Start, None, ts(71 * MINUTE));
+        assert_eq!(fault_summary(&spec, &pings, 72), "heartbeat_missed: no report yet");
+        pings.record_ping(&spec, PingKind::Success, None, ts(80 * MINUTE));
+        assert_eq!(fault_summary(&spec, &pings, 81), "");
         // The next run is due an hour after the last run started.
         let missed = "heartbeat_missed: no report since 1970-01-01 01:20:00 UTC";
-        assert_eq!(fault(&spec, &reported, 141), missed);
+        assert_eq!(fault_summary(&spec, &pings, 141), missed);
 
-        reported.take(&spec, Report::Start, None, ts(131 * MINUTE));
-        assert_eq!(fault(&spec, &reported, 160), "");
-        let long = "heartbeat_long: running since 1970-01-01 02:11:00 UTC";
-        assert_eq!(fault(&spec, &reported, 161), long);
+        pings.record_ping(&spec, PingKind::Start, None, ts(131 * MINUTE));
+        assert_eq!(fault_summary(&spec, &pings, 160), "");
+        let overrunning = "heartbeat_long: running since 1970-01-01 02:11:00 UTC";
+        assert_eq!(fault_summary(&spec, &pings, 161), overrunning);
 
-        reported.take(&spec, Report::Failure, Some(3), ts(170 * MINUTE));
-        assert_eq!(fault(&spec, &reported, 171), "heartbeat_failed: ended with exit code 3");
-        reported.take(&spec, Report::Log, None, ts(172 * MINUTE));
-        assert_eq!(fault(&spec, &reported, 172), "heartbeat_failed: ended with exit code 3");
+        pings.record_ping(&spec, PingKind::Failure, Some(3), ts(170 * MINUTE));
+        assert_eq!(fault_summary(&spec, &pings, 171), "heartbeat_failed: ended with exit code 3");
+        pings.record_ping(&spec, PingKind::Log, None, ts(172 * MINUTE));
+        assert_eq!(fault_summary(&spec, &pings, 172), "heartbeat_failed: ended with exit code 3");
     }
 
     #[test]
-    fn a_job_that_is_well_is_looked_at_when_it_would_be_late() {
-        let spec = job(r#""grace": "10m""#);
-        let mut reported = Reported::default();
-        assert_eq!(standing(&spec, &reported, ts(0)).look_at, ts(70 * MINUTE));
-        reported.take(&spec, Report::Start, None, ts(MINUTE));
-        assert_eq!(standing(&spec, &reported, ts(MINUTE)).look_at, ts(61 * MINUTE));
+    fn healthy_job_is_reevaluated_at_next_deadline() {
+        let spec = heartbeat_spec(r#""grace": "10m""#);
+        let mut pings = PingHistory::default();
+        assert_eq!(job_status(&spec, &pings, ts(0)).next_change_at, ts(70 * MINUTE));
+        pings.record_ping(&spec, PingKind::Start, None, ts(MINUTE));
+        assert_eq!(job_status(&spec, &pings, ts(MINUTE)).next_change_at, ts(61 * MINUTE));
     }
 
     #[test]
-    fn crontabs_have_a_time_zone() {
-        let spec = job(r#""cron": "0 3 * * *", "time_zone": "Europe/Berlin""#);
+    fn cron_schedule_respects_time_zone() {
+        let spec = heartbeat_spec(r#""cron": "0 3 * * *", "time_zone": "Europe/Berlin""#);
         // 2026-03-28 03:00:10 in Berlin. Daylight saving time starts the next day, so the next run
         // is an hour earlier in UTC.
         let ended = 1_774_663_210_000;
-        let reported = Reported { ended_at: Some(ts(ended)), ..Reported::default() };
-        let due = standing(&spec, &reported, ts(ended)).due_at;
-        assert_eq!(utc(due), "2026-03-29 01:00:00 UTC");
+        let pings = PingHistory { ended_at: Some(ts(ended)), ..PingHistory::default() };
+        let due = job_status(&spec, &pings, ts(ended)).due_at;
+        assert_eq!(format_utc(due), "2026-03-29 01:00:00 UTC");
 
         // A ping that is a few seconds early because of clock skew still counts for its run.
-        let early = Reported { ended_at: Some(ts(ended - 12_000)), ..Reported::default() };
-        assert_eq!(standing(&spec, &early, ts(ended)).due_at, due);
+        let early = PingHistory { ended_at: Some(ts(ended - 12_000)), ..PingHistory::default() };
+        assert_eq!(job_status(&spec, &early, ts(ended)).due_at, due);
 
-        assert!(problems(&job(r#""cron": "@daily""#)).is_empty());
+        assert!(validate_schedule(&heartbeat_spec(r#""cron": "@daily""#)).is_empty());
         for (options, field) in [
             (r#""cron": "0 25 * * *""#, "heartbeat.cron"),
             (r#""cron": "0 3 * * * UTC""#, "heartbeat.cron"),
@@ -378,32 +378,32 @@ mod tests {
             (r#""cron": "@often""#, "heartbeat.cron"),
             (r#""cron": "@daily", "time_zone": "Mars""#, "heartbeat.time_zone"),
         ] {
-            let found = problems(&job(options));
-            assert_eq!(found.first().map(|one| one.field.as_str()), Some(field), "{options}");
+            let errors = validate_schedule(&heartbeat_spec(options));
+            assert_eq!(errors.first().map(|error| error.field.as_str()), Some(field), "{options}");
         }
     }
 
     #[test]
     fn alert_summary_does_not_depend_on_message() {
-        let spec = job("");
+        let spec = heartbeat_spec("");
         let now = Timestamp::from_millis(6_000 * MINUTE);
 for (reports, expected) in [
             (&[][..], "no report yet"),
-            (&[Report::Start], "running since 1970-01-01 00:00:00 UTC"),
-            (&[Report::Failure], "ended with exit code 3"),
+            (&[PingKind::Start], "running since 1970-01-01 00:00:00 UTC"),
+            (&[PingKind::Failure], "ended with exit code 3"),
         ] {
-            let mut reported = Reported::default();
+            let mut reported = PingHistory::default();
             for report in reports {
-                reported.take(&spec, *report, Some(3), Timestamp::UNIX_EPOCH);
+                reported.record_ping(&spec, *report, Some(3), Timestamp::UNIX_EPOCH);
             }
 
-            let standing = standing(&spec, &reported, now);
+            let standing = job_status(&spec, &reported, now);
             let fault = standing.fault.clone().unwrap();
-            assert_eq!(LastFault::from(fault.clone()).fault().as_ref(), Some(&fault));
+            assert_eq!(StoredFault::from(fault.clone()).into_fault().as_ref(), Some(&fault));
 
-            let failure = seat(1, standing, now).row.unwrap().failure;
+            let failure = job_region(1, standing, now).row.unwrap().failure;
             let summary =
-                crate::notification::seen(fault.reason.word, Some("reworded"), failure.as_deref());
+                crate::notification::summarise_failure(fault.reason.word, Some("reworded"), failure.as_deref());
             assert_eq!(summary, expected);
         }
     }

@@ -1,6 +1,6 @@
 //! Computes when a job's next ping is due.
 
-use super::{Crontab, Reported};
+use super::{Crontab, PingHistory};
 use crate::time::{TimeDelta, Timestamp};
 use hyperverge_protocol::duration::Span;
 use hyperverge_protocol::monitor::{Kind, MonitorSpec};
@@ -10,64 +10,64 @@ use jiff::tz::TimeZone;
 use std::ops::Range;
 
 /// How early a ping may arrive, to allow for a fast clock on the job's host.
-const EARLY_MS: TimeDelta = TimeDelta::from_secs(30);
+const EARLY_PING_TOLERANCE: TimeDelta = TimeDelta::from_secs(30);
 
 /// Validates a heartbeat monitor's schedule, returning any errors that would stop it from ever
 /// being due.
-pub fn problems(spec: &MonitorSpec) -> Vec<FieldProblem> {
-    let cron = (spec.kind == Kind::Heartbeat).then(|| crontab(&spec.heartbeat));
+pub fn validate_schedule(spec: &MonitorSpec) -> Vec<FieldProblem> {
+    let cron = (spec.kind == Kind::Heartbeat).then(|| parse_crontab(&spec.heartbeat));
     cron.and_then(Result::err).into_iter().collect()
 }
 
 /// Returns when the next ping is due.
-pub(super) fn due(spec: &MonitorSpec, reported: &Reported) -> Timestamp {
-    let last = reported.ended_at.unwrap_or(reported.watched_since);
-    let began = reported.started_at.filter(|began| Some(*began) <= reported.ended_at);
-    let due_at = match crontab(&spec.heartbeat) {
-        Ok(Some(cron)) => next_run(&cron, began.unwrap_or(last), last).unwrap_or(Timestamp::MAX),
+pub(super) fn next_due_at(spec: &MonitorSpec, pings: &PingHistory) -> Timestamp {
+    let last = pings.ended_at.unwrap_or(pings.watched_since);
+    let started_at = pings.started_at.filter(|started_at| Some(*started_at) <= pings.ended_at);
+    let due_at = match parse_crontab(&spec.heartbeat) {
+        Ok(Some(cron)) => next_run(&cron, started_at.unwrap_or(last), last).unwrap_or(Timestamp::MAX),
         // Invalid cron expressions are rejected when the monitor is saved, so the error case is
         // only a fallback.
-        Ok(None) | Err(_) => began.unwrap_or(last).saturating_add(millis(spec.interval)).max(last),
+        Ok(None) | Err(_) => started_at.unwrap_or(last).saturating_add(span_to(spec.interval)).max(last),
     };
-    reported.carryover().and_then(|it| it.due_at).map_or(due_at, |earliest| earliest.max(due_at))
+    pings.carryover().and_then(|carryover| carryover.due_at).map_or(due_at, |earliest| earliest.max(due_at))
 }
 
 /// Returns the scheduled run that follows the run from `started_at` to `ended_at`. A run that
 /// started just before a scheduled time counts as that scheduled run.
-fn next_run(cron: &Crontab, began: Timestamp, ended: Timestamp) -> Option<Timestamp> {
-    let next = cron.next(ended)?;
-    let Some(after) = cron.next(next).filter(|_| next - began <= EARLY_MS) else {
+fn next_run(cron: &Crontab, started_at: Timestamp, ended_at: Timestamp) -> Option<Timestamp> {
+    let next = cron.next_after(ended_at)?;
+    let Some(following) = cron.next_after(next).filter(|_| next - started_at <= EARLY_PING_TOLERANCE) else {
         return Some(next);
     };
     // Scale the tolerance to the schedule: a job that runs every minute is more likely to be slow
     // than 30 seconds early.
-    Some(if next - began <= (after - next) / 6 { after } else { next })
+    Some(if next - started_at <= (following - next) / 6 { following } else { next })
 }
 
 /// Returns the time range in which a healthy job's next ping should arrive.
-pub(super) fn expected(spec: &MonitorSpec, reported: &Reported) -> Range<Timestamp> {
-    if let Some(began) = reported.running() {
-        return began..began.saturating_add(millis(spec.heartbeat.max_run));
+pub(super) fn expected_ping_window(spec: &MonitorSpec, pings: &PingHistory) -> Range<Timestamp> {
+    if let Some(started_at) = pings.running_since() {
+        return started_at..started_at.saturating_add(span_to(spec.heartbeat.max_run));
     }
     // Users usually pad the interval, so a ping may arrive well before it is due.
-    let early = if spec.heartbeat.cron.is_some() { EARLY_MS } else { millis(spec.interval) / 2 };
-    let due = due(spec, reported);
-    due.saturating_sub(early)..due.saturating_add(millis(spec.heartbeat.grace))
+    let tolerance = if spec.heartbeat.cron.is_some() { EARLY_PING_TOLERANCE } else { span_to(spec.interval) / 2 };
+    let due = next_due_at(spec, pings);
+    due.saturating_sub(tolerance)..due.saturating_add(span_to(spec.heartbeat.grace))
 }
 
-pub(super) fn millis(span: Span) -> TimeDelta {
+pub(super) fn span_to(span: Span) -> TimeDelta {
     TimeDelta::from_std(span.0)
 }
 
-fn crontab(options: &HeartbeatOptions) -> Result<Option<Crontab>, FieldProblem> {
-    let Some(line) = &options.cron else { return Ok(None) };
+fn parse_crontab(options: &HeartbeatOptions) -> Result<Option<Crontab>, FieldProblem> {
+    let Some(expression) = &options.cron else { return Ok(None) };
     let zone = TimeZone::get(options.time_zone.as_deref().map_or("UTC", str::trim));
     let zone = zone.map_err(|_| {
         FieldProblem::new("heartbeat.time_zone", "must be a time zone, such as Europe/Berlin")
     })?;
-    let cron = Crontab::parse(line, zone).filter(|cron| cron.next(Timestamp::UNIX_EPOCH).is_some());
-    let rule = "must be five fields as in a crontab, such as 0 3 * * *, or a word such as @daily";
-    cron.map(Some).ok_or_else(|| FieldProblem::new("heartbeat.cron", rule))
+    let cron = Crontab::parse(expression, zone).filter(|cron| cron.next_after(Timestamp::UNIX_EPOCH).is_some());
+    let message = "must be five fields as in a crontab, such as 0 3 * * *, or a word such as @daily";
+    cron.map(Some).ok_or_else(|| FieldProblem::new("heartbeat.cron", message))
 }
 
 #[cfg(test)]
@@ -76,8 +76,8 @@ mod tests {
     use crate::time::units::ts;
 
     #[test]
-    fn slow_run_does_not_count_for_the_next_one() {
-        for (line, began, ended, due) in [
+    fn slow_run_is_not_mistaken_for_next_run() {
+        for (line, started, ended, due) in [
             ("* * * * *", 1, 36, 60),
             ("* * * * *", 1, 58, 60),
             ("* * * * *", 36, 36, 60),
@@ -88,9 +88,9 @@ mod tests {
         ] {
             let cron = Crontab::parse(line, TimeZone::UTC).expect("a line");
             assert_eq!(
-                next_run(&cron, ts(began * 1_000), ts(ended * 1_000)),
+                next_run(&cron, ts(started * 1_000), ts(ended * 1_000)),
                 Some(ts(due * 1_000)),
-                "{line} {began}"
+                "{line} {started}"
             );
         }
     }

@@ -31,13 +31,14 @@ pub struct History {
     /// The monitor's revisions, sorted by number.
     pub revisions: Vec<Revision>,
     /// All of the organisation's regions, including retired regions.
-    pub regions: Vec<Place>,
+    pub regions: Vec<RegionHistory>,
     /// The monitor's assignments, sorted by `assigned_at`.
     pub assignments: Vec<PastAssignment>,
     /// The reports from all regions, sorted by `received_at`.
-    pub arrivals: Vec<Arrival>,
+    pub arrivals: Vec<ReceivedReport>,
     /// Agents' reporting progress, in addition to the progress carried by this monitor's reports.
-    pub marks: Vec<Mark>,
+    #[serde(rename = "marks")]
+pub watermarks: Vec<AgentWatermark>,
     /// The periods during which agents were distrusted.
     #[serde(rename = "discredits")]
     pub distrust_periods: Vec<DistrustPeriod>,
@@ -71,7 +72,7 @@ pub struct Revision {
 }
 
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
-pub struct Place {
+pub struct RegionHistory {
     pub id: RegionId,
     pub name: String,
     /// When the region's first agent joined. The `*` wildcard only matches regions where this is
@@ -85,14 +86,14 @@ pub struct Place {
     pub private_until: Option<Timestamp>,
 }
 
-impl Place {
+impl RegionHistory {
     fn is_private(&self, now: Timestamp) -> bool {
         self.private_from.is_some_and(|at| at <= now)
             && self.private_until.is_none_or(|at| at > now)
     }
 
     /// Returns `true` if the region could be assigned monitors at `now`.
-    fn is_known(&self, now: Timestamp) -> bool {
+    fn is_active_at(&self, now: Timestamp) -> bool {
         self.first_agent_at.is_some_and(|at| at <= now) && self.retired_at.is_none_or(|at| at > now)
     }
 }
@@ -111,43 +112,49 @@ pub struct PastAssignment {
 }
 
 impl PastAssignment {
-    fn holds(&self, now: Timestamp) -> bool {
+    fn is_active_at(&self, now: Timestamp) -> bool {
         self.assigned_at <= now && self.ended_at.is_none_or(|at| at > now)
     }
 }
 
 /// A region's report and the time at which it was received.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
-pub struct Arrival {
+pub struct ReceivedReport {
     /// When the report was stored. Reports from the same transaction share this time.
     pub received_at: Timestamp,
     pub region_id: RegionId,
     pub revision: i64,
-    pub step: SlotReport,
+    #[serde(rename = "step")]
+pub report: SlotReport,
     /// The agent's reporting progress, from the batch that contained this report.
-    pub through: Through,
+    #[serde(rename = "through")]
+pub watermark: BatchWatermark,
 }
 
 /// The time up to which a batch declared its agent's results to be complete.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(rename_all = "snake_case")]
-pub enum Through {
+pub enum BatchWatermark {
     /// The batch included this watermark.
-    Said(Timestamp),
+    #[serde(rename = "said")]
+Reported(Timestamp),
     /// The batch didn't include a watermark.
-    Unsaid,
+    #[serde(rename = "unsaid")]
+Absent,
     /// The watermark has been deleted, but the agent had reported at least up to the batch's own
     /// slots.
-    Forgotten,
+    #[serde(rename = "forgotten")]
+Pruned,
 }
 
 /// Records that an agent had reported all of its results up to a given time.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
-pub struct Mark {
+pub struct AgentWatermark {
     pub agent_id: String,
     /// When the watermark was received.
     pub received_at: Timestamp,
-    pub through: Timestamp,
+    #[serde(rename = "through")]
+pub complete_through: Timestamp,
 }
 
 /// A period during which an agent was distrusted.
@@ -160,7 +167,7 @@ pub struct DistrustPeriod {
 
 impl DistrustPeriod {
     /// Returns `true` if the period ended after `since` and no later than `now`.
-    fn ended(&self, since: Timestamp, now: Timestamp) -> bool {
+    fn ended_between(&self, since: Timestamp, now: Timestamp) -> bool {
         self.until.is_some_and(|until| since < until && until <= now)
     }
 }
@@ -168,43 +175,43 @@ impl DistrustPeriod {
 impl History {
     /// Returns the revision in effect at `now`, or `None` if the monitor was deleted or didn't
     /// exist yet.
-    pub fn in_force(&self, now: Timestamp) -> Option<&Revision> {
-        let newest = self.revisions.iter().rfind(|revision| revision.created_at <= now);
-        newest.filter(|revision| !revision.deleted)
+    pub fn revision_at(&self, now: Timestamp) -> Option<&Revision> {
+        let latest = self.revisions.iter().rfind(|revision| revision.created_at <= now);
+        latest.filter(|revision| !revision.deleted)
     }
 
     /// Looks up a revision by number.
     pub fn revision(&self, number: i64) -> Option<&Revision> {
-        let place = self.revisions.binary_search_by_key(&number, |revision| revision.number);
-        self.revisions.get(place.ok()?)
+        let index = self.revisions.binary_search_by_key(&number, |revision| revision.number);
+        self.revisions.get(index.ok()?)
     }
 
     /// Returns when the monitor was first paused or deleted after revision `number`.
     pub fn paused_after(&self, number: i64) -> Option<Timestamp> {
-        let later = self.revisions.partition_point(|revision| revision.number <= number);
-        let mut later = self.revisions[later..].iter();
-        later.find(|one| one.deleted || !one.spec.enabled).map(|one| one.created_at)
+        let start = self.revisions.partition_point(|revision| revision.number <= number);
+        let mut later = self.revisions[start..].iter();
+        later.find(|revision| revision.deleted || !revision.spec.enabled).map(|revision| revision.created_at)
     }
 
     /// Returns `true` if the monitor's agent in the given region was distrusted at `now`.
     pub fn is_region_distrusted(&self, region_id: RegionId, now: Timestamp) -> bool {
         !self.distrust_periods.is_empty()
             && self
-                .assignment(region_id, now)
-                .is_some_and(|it| self.is_distrusted(&it.agent_id, now))
+                .assignment_at(region_id, now)
+                .is_some_and(|assignment| self.is_distrusted(&assignment.agent_id, now))
     }
 
     /// Returns the names of the regions that the `*` wildcard matched at `now`.
-    fn known(&self, now: Timestamp) -> impl Iterator<Item = &str> {
-        let known = self.regions.iter().filter(move |it| it.is_known(now) && !it.is_private(now));
-        known.map(|place| place.name.as_str())
+    fn public_regions_at(&self, now: Timestamp) -> impl Iterator<Item = &str> {
+        let public = self.regions.iter().filter(move |region| region.is_active_at(now) && !region.is_private(now));
+        public.map(|region| region.name.as_str())
     }
 
     /// Returns the assignment that was active in the given region at `now`.
-    fn assignment(&self, region_id: RegionId, now: Timestamp) -> Option<&PastAssignment> {
+    fn assignment_at(&self, region_id: RegionId, now: Timestamp) -> Option<&PastAssignment> {
         self.assignments
             .iter()
-            .rfind(|assignment| assignment.region_id == region_id && assignment.holds(now))
+            .rfind(|assignment| assignment.region_id == region_id && assignment.is_active_at(now))
     }
 
     fn is_distrusted(&self, agent_id: &str, now: Timestamp) -> bool {
@@ -216,25 +223,25 @@ impl History {
     }
 
     /// Returns the sorted times at which something other than a report could change the verdict.
-    pub fn turns(&self) -> Vec<Timestamp> {
-        let mut turns: Vec<Timestamp> = self.revisions.iter().map(|r| r.created_at).collect();
+    pub fn change_times(&self) -> Vec<Timestamp> {
+        let mut times: Vec<Timestamp> = self.revisions.iter().map(|revision| revision.created_at).collect();
         for assignment in &self.assignments {
-            turns.extend([Some(assignment.assigned_at), assignment.ended_at].into_iter().flatten());
+            times.extend([Some(assignment.assigned_at), assignment.ended_at].into_iter().flatten());
         }
-        for place in &self.regions {
-            turns.extend([place.first_agent_at, place.retired_at].into_iter().flatten());
-            turns.extend([place.private_from, place.private_until].into_iter().flatten());
+        for region in &self.regions {
+            times.extend([region.first_agent_at, region.retired_at].into_iter().flatten());
+            times.extend([region.private_from, region.private_until].into_iter().flatten());
         }
         for period in &self.distrust_periods {
-            turns.extend([Some(period.from), period.until].into_iter().flatten());
+            times.extend([Some(period.from), period.until].into_iter().flatten());
         }
-        turns.extend(self.abilities.iter().filter_map(|ability| ability.able_at));
+        times.extend(self.abilities.iter().filter_map(|ability| ability.able_at));
         for revocation in &self.revocations {
-            turns.extend([Some(revocation.from), revocation.until].into_iter().flatten());
+            times.extend([Some(revocation.from), revocation.until].into_iter().flatten());
         }
 
-        turns.sort_unstable();
-        turns.dedup();
-        turns
+        times.sort_unstable();
+        times.dedup();
+        times
     }
 }

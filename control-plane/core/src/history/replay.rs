@@ -1,14 +1,14 @@
 //! Steps through a monitor's history in time order.
 
-use super::{Arrival, History, Mark, PastRegion, Revision, Through};
+use super::{ReceivedReport, History, AgentWatermark, PastRegion, Revision, BatchWatermark};
 use crate::correlation::{
-    Evaluation, MonitorRegion, Newest, RegionAssignment, RegionState, SlotReport, StateRow,
+    Evaluation, MonitorRegion, LatestCheck, RegionAssignment, RegionState, SlotReport, StateRow,
     Thresholds, Verdict,
 };
-use crate::evaluation::{count_for_rate, count_reports, vote};
+use crate::evaluation::{update_failure_rate, count_reports, compute_verdict};
 use crate::failure_rate::RecentChecks;
 use crate::ids::RegionId;
-use crate::incident::Ending;
+use crate::incident::ClosureReason;
 use crate::time::{TimeDelta, Timestamp};
 use hyperverge_protocol::monitor::MonitorSpec;
 use std::collections::BTreeMap;
@@ -17,320 +17,320 @@ use std::collections::BTreeMap;
 #[derive(Debug, Clone, Copy)]
 pub enum ReplayPolicy<'a> {
     /// Uses the spec that was in effect at each point in time.
-    AsThen,
+    Historical,
     /// Uses this spec's policy and regions whenever the monitor was enabled.
-    By(&'a MonitorSpec),
+    Override(&'a MonitorSpec),
 }
 
 /// A cursor over a monitor's history that tracks the monitor's state at the current time.
 #[derive(Debug)]
 pub struct Replay<'a> {
     history: &'a History,
-    asked: ReplayPolicy<'a>,
+    policy: ReplayPolicy<'a>,
     now: Timestamp,
     /// Reports that haven't been replayed yet, in order of arrival.
-    arrivals: &'a [Arrival],
-    marks: &'a [Mark],
-    turns: Vec<Timestamp>,
+    arrivals: &'a [ReceivedReport],
+    watermarks: &'a [AgentWatermark],
+    change_times: Vec<Timestamp>,
     /// The time up to which results are complete, keyed by agent ID.
-    through: BTreeMap<&'a str, Timestamp>,
-    newest: BTreeMap<(RegionId, i64), Newest>,
+    complete_through: BTreeMap<&'a str, Timestamp>,
+    latest_checks: BTreeMap<(RegionId, i64), LatestCheck>,
     rows: BTreeMap<RegionId, StateRow>,
-    recent: RecentChecks,
-    seats: Vec<MonitorRegion>,
+    recent_checks: RecentChecks,
+    regions: Vec<MonitorRegion>,
     /// The ID of the agent assigned to each entry in `regions`.
-    holders: Vec<Option<&'a str>>,
+    agent_ids: Vec<Option<&'a str>>,
     /// When the next result becomes stale, which may change the verdict.
-    wakes_at: Option<Timestamp>,
-    ending: Option<Ending>,
+    next_stale_at: Option<Timestamp>,
+    ending: Option<ClosureReason>,
     /// Whether anything that could change the verdict has happened since the last evaluation.
-    eventful: bool,
+    is_dirty: bool,
     /// Whether the latest verdict was up with no failing regions.
-    steady: bool,
+    is_steady: bool,
     verdict: Verdict,
 }
 
 impl<'a> Replay<'a> {
     /// Creates a replay positioned before the first event in `history`.
-    pub fn new(history: &'a History, asked: ReplayPolicy<'a>) -> Self {
-        let mut turns = history.turns();
-        turns.reverse();
+    pub fn new(history: &'a History, policy: ReplayPolicy<'a>) -> Self {
+        let mut change_times = history.change_times();
+        change_times.reverse();
         Self {
             history,
-            asked,
+            policy,
             now: Timestamp::MIN,
             arrivals: &history.arrivals,
-            marks: &history.marks,
-            turns,
-            through: BTreeMap::new(),
-            newest: BTreeMap::new(),
+            watermarks: &history.watermarks,
+            change_times,
+            complete_through: BTreeMap::new(),
+            latest_checks: BTreeMap::new(),
             rows: BTreeMap::new(),
-            recent: RecentChecks::default(),
-            seats: Vec::new(),
-            holders: Vec::new(),
-            wakes_at: None,
+            recent_checks: RecentChecks::default(),
+            regions: Vec::new(),
+            agent_ids: Vec::new(),
+            next_stale_at: None,
             ending: None,
-            eventful: true,
-            steady: false,
+            is_dirty: true,
+            is_steady: false,
             verdict: Verdict::Unknown,
         }
     }
 
     /// Returns the next time at which the state may change, or `None` at the end of the history.
-    pub fn next_moment(&self) -> Option<Timestamp> {
+    pub fn next_event_at(&self) -> Option<Timestamp> {
         let arrival = self.arrivals.first().map(|arrival| arrival.received_at);
-        [arrival, self.turns.last().copied(), self.wakes_at].into_iter().flatten().min()
+        [arrival, self.change_times.last().copied(), self.next_stale_at].into_iter().flatten().min()
     }
 
     /// Advances to `now`, which must not be later than [`Self::next_event_at`].
-    pub fn go(&mut self, now: Timestamp) {
-        let (before, since) = (self.in_force(), self.now);
+    pub fn advance_to(&mut self, now: Timestamp) {
+        let (previous_revision, previous_time) = (self.current_revision(), self.now);
         self.now = now;
         self.ending = None;
 
         // Drop recovery rows when time advances. They aren't stored, so they only apply at the time
         // of the recovery.
-        for seat in self.seats.iter_mut().filter(|_| now != since) {
-            seat.row.take_if(|_| seat.region_id.is_none_or(|id| !self.rows.contains_key(&id)));
+        for region in self.regions.iter_mut().filter(|_| now != previous_time) {
+            region.row.take_if(|_| region.region_id.is_none_or(|id| !self.rows.contains_key(&id)));
         }
 
-        let mut turned = false;
-        while self.turns.pop_if(|at| *at <= now).is_some() {
-            turned = true;
+        let mut config_changed = false;
+        while self.change_times.pop_if(|at| *at <= now).is_some() {
+            config_changed = true;
         }
-        if turned {
-            self.ending = self.ended(before);
+        if config_changed {
+            self.ending = self.ending_since(previous_revision);
             if self.ending.is_some() {
                 self.rows.clear();
-                self.recent = RecentChecks::default();
+                self.recent_checks = RecentChecks::default();
             }
-            self.doubt(since);
-            self.take_seats();
-            self.count_for_rate(&[]);
+            self.reset_after_distrust(previous_time);
+            self.rebuild_regions();
+            self.update_failure_rate(&[]);
         }
 
-        self.eventful |= turned || self.wakes_at.is_some_and(|at| at <= now);
-        self.listen();
-        self.wakes_at = self.next_wake();
+        self.is_dirty |= config_changed || self.next_stale_at.is_some_and(|at| at <= now);
+        self.process_arrivals();
+        self.next_stale_at = self.next_stale_time();
     }
 
     /// Replays every event up to and including `now`.
-    pub fn go_through(&mut self, now: Timestamp) {
-        while let Some(at) = self.next_moment().filter(|at| *at <= now) {
-            self.go(at);
-            self.changed_evaluation();
+    pub fn run_until(&mut self, now: Timestamp) {
+        while let Some(at) = self.next_event_at().filter(|at| *at <= now) {
+            self.advance_to(at);
+            self.evaluate_if_changed();
         }
-        self.go(now);
+        self.advance_to(now);
     }
 
     /// Returns the reason, if any, to close the monitor's incident without a recovery at the
     /// current time.
-    pub fn ending(&self) -> Option<Ending> {
+    pub fn ending(&self) -> Option<ClosureReason> {
         self.ending
     }
 
     /// Returns the spec that applies at the current time, or `None` if the monitor is disabled,
     /// deleted or not yet created.
     pub fn spec(&self) -> Option<&'a MonitorSpec> {
-        let revision = self.in_force().filter(|revision| revision.spec.enabled)?;
-        match self.asked {
-            ReplayPolicy::AsThen => Some(&revision.spec),
-            ReplayPolicy::By(spec) => Some(spec),
+        let revision = self.current_revision().filter(|revision| revision.spec.enabled)?;
+        match self.policy {
+            ReplayPolicy::Historical => Some(&revision.spec),
+            ReplayPolicy::Override(spec) => Some(spec),
         }
     }
 
     /// Returns the monitor's regions at the current time, sorted by name.
-    pub fn seats(&self) -> &[MonitorRegion] {
-        &self.seats
+    pub fn regions(&self) -> &[MonitorRegion] {
+        &self.regions
     }
 
     /// Returns the ID of each region's agent, in the same order as `regions()`.
-    pub fn holders(&self) -> &[Option<&'a str>] {
-        &self.holders
+    pub fn agent_ids(&self) -> &[Option<&'a str>] {
+        &self.agent_ids
     }
 
     /// Evaluates the monitor at the current time. Returns `None` if no spec applies.
     pub fn evaluation(&self) -> Option<Evaluation> {
-        Some(vote(&self.seats, self.spec()?, self.verdict, self.now))
+        Some(compute_verdict(&self.regions, self.spec()?, self.verdict, self.now))
     }
 
     /// Evaluates the monitor, or returns `None` if the result can't have changed. This skips the
     /// work while all regions are steadily up.
-    pub fn changed_evaluation(&mut self) -> Option<Evaluation> {
-        if self.steady && !self.eventful && self.rows.is_empty() {
+    pub fn evaluate_if_changed(&mut self) -> Option<Evaluation> {
+        if self.is_steady && !self.is_dirty && self.rows.is_empty() {
             return None;
         }
-        self.eventful = false;
+        self.is_dirty = false;
         let evaluation = self.evaluation()?;
         self.verdict = evaluation.verdict;
-        self.steady = evaluation.verdict == Verdict::Up && evaluation.scope.is_none();
+        self.is_steady = evaluation.verdict == Verdict::Up && evaluation.scope.is_none();
         Some(evaluation)
     }
 
-    fn in_force(&self) -> Option<&'a Revision> {
-        self.history.in_force(self.now)
+    fn current_revision(&self) -> Option<&'a Revision> {
+        self.history.revision_at(self.now)
     }
 
-    fn ended(&self, before: Option<&Revision>) -> Option<Ending> {
+    fn ending_since(&self, before: Option<&Revision>) -> Option<ClosureReason> {
         let before = &before.filter(|revision| revision.spec.enabled)?.spec;
-        self.in_force().map_or(Some(Ending::Deleted), |now| Ending::of(before, &now.spec))
+        self.current_revision().map_or(Some(ClosureReason::Deleted), |current| ClosureReason::from_spec_change(before, &current.spec))
     }
 
     /// Resets the rows of agents that have regained trust, so that their earlier results don't
     /// count.
-    fn doubt(&mut self, since: Timestamp) {
+    fn reset_after_distrust(&mut self, since: Timestamp) {
         let (history, now) = (self.history, self.now);
-        for period in history.distrust_periods.iter().filter(|one| one.ended(since, now)) {
+        for period in history.distrust_periods.iter().filter(|period| period.ended_between(since, now)) {
             for (region_id, row) in &mut self.rows {
-                let holder =
-                    history.assignment(*region_id, now).map(|assignment| &assignment.agent_id);
-                let says = row.state != RegionState::Up || row.failures > 0;
-                if holder == Some(&period.agent_id) && says {
-                    *row = row.clone().without_votes();
+                let assignee =
+                    history.assignment_at(*region_id, now).map(|assignment| &assignment.agent_id);
+                let needs_reset = row.state != RegionState::Up || row.failures > 0;
+                if assignee == Some(&period.agent_id) && needs_reset {
+                    *row = row.clone().reset_after_distrust();
                 }
             }
         }
     }
 
-    fn take_seats(&mut self) {
-        self.seats.clear();
-        self.holders.clear();
-        let (Some(revision), Some(spec)) = (self.in_force(), self.spec()) else { return };
+    fn rebuild_regions(&mut self) {
+        self.regions.clear();
+        self.agent_ids.clear();
+        let (Some(revision), Some(spec)) = (self.current_revision(), self.spec()) else { return };
         let history = self.history;
-        for PastRegion { name, id: region_id, assignment, no_vote } in
+        for PastRegion { name, id: region_id, assignment, vote_exclusion } in
             history.regions_at(spec, self.now)
         {
             // Ignore assignments for older revisions.
             let assignment = assignment.filter(|assignment| assignment.revision == revision.number);
-            let held = assignment.map(|assignment| RegionAssignment {
+            let region_assignment = assignment.map(|assignment| RegionAssignment {
                 revision: assignment.revision,
                 first_slot: assignment.first_slot,
                 slots: assignment.slots,
-                predecessor_through: assignment.predecessor_through,
-                complete_through: self.through.get(assignment.agent_id.as_str()).copied(),
+                predecessor_complete_through: assignment.predecessor_through,
+                complete_through: self.complete_through.get(assignment.agent_id.as_str()).copied(),
                 distrusted: self.history.is_distrusted(&assignment.agent_id, self.now),
             });
             let row = region_id.and_then(|id| self.rows.get(&id)).cloned();
-            self.seats.push(MonitorRegion {
+            self.regions.push(MonitorRegion {
                 region: name,
                 region_id,
-                held,
+                assignment: region_assignment,
                 row,
-                differs: None,
-                no_vote,
-                rate: None,
+                mismatch: None,
+                vote_exclusion,
+                failure_rate: None,
             });
-            self.holders.push(assignment.map(|assignment| assignment.agent_id.as_str()));
+            self.agent_ids.push(assignment.map(|assignment| assignment.agent_id.as_str()));
         }
     }
 
     /// Processes the watermarks and reports received up to the current time.
-    fn listen(&mut self) {
+    fn process_arrivals(&mut self) {
         let now = self.now;
-        let marks = self.marks.partition_point(|mark| mark.received_at <= now);
-        let (heard, marks) = self.marks.split_at(marks);
-        self.marks = marks;
-        for mark in heard {
-            raise(&mut self.through, &mark.agent_id, mark.through);
+        let watermark_count = self.watermarks.partition_point(|mark| mark.received_at <= now);
+        let (received, remaining) = self.watermarks.split_at(watermark_count);
+        self.watermarks = remaining;
+        for mark in received {
+            advance_watermark(&mut self.complete_through, &mark.agent_id, mark.complete_through);
         }
 
         let count = self.arrivals.partition_point(|arrival| arrival.received_at <= now);
         let (arrived, arrivals) = self.arrivals.split_at(count);
         self.arrivals = arrivals;
         for arrival in arrived {
-            self.eventful |= !arrival.step.is_plain();
-            self.hear(arrival);
+            self.is_dirty |= !arrival.report.is_routine();
+            self.apply_batch_watermark(arrival);
         }
 
-        if !heard.is_empty() || !arrived.is_empty() {
-            self.count(arrived);
-            self.count_for_rate(arrived);
+        if !received.is_empty() || !arrived.is_empty() {
+            self.apply_reports(arrived);
+            self.update_failure_rate(arrived);
         }
         for arrival in arrived {
-            self.remember(arrival);
+            self.update_latest_check(arrival);
         }
     }
 
-    fn hear(&mut self, arrival: &'a Arrival) {
-        let slot = arrival.step.slot();
-        let asked = |assignment: &&super::PastAssignment| {
+    fn apply_batch_watermark(&mut self, arrival: &'a ReceivedReport) {
+        let slot = arrival.report.slot();
+        let covers_slot = |assignment: &&super::PastAssignment| {
             assignment.region_id == arrival.region_id
                 && assignment.revision == arrival.revision
                 && assignment.first_slot <= slot
         };
-        let Some(assignment) = self.history.assignments.iter().rfind(asked) else { return };
-        match arrival.through {
-            Through::Said(through) => raise(&mut self.through, &assignment.agent_id, through),
-            Through::Forgotten => {
-                raise(&mut self.through, &assignment.agent_id, assignment.slots.due(slot));
+        let Some(assignment) = self.history.assignments.iter().rfind(covers_slot) else { return };
+        match arrival.watermark {
+            BatchWatermark::Reported(watermark) => advance_watermark(&mut self.complete_through, &assignment.agent_id, watermark),
+            BatchWatermark::Pruned => {
+                advance_watermark(&mut self.complete_through, &assignment.agent_id, assignment.slots.due_at(slot));
             }
-            Through::Unsaid => {}
+            BatchWatermark::Absent => {}
         }
     }
 
     /// Updates each region's state row from a batch of reports that arrived together.
-    fn count(&mut self, arrived: &[Arrival]) {
+    fn apply_reports(&mut self, arrived: &[ReceivedReport]) {
         let Some(spec) = self.spec() else { return };
-        for (seat, holder) in self.seats.iter_mut().zip(&self.holders) {
-            let (Some(region_id), Some(held)) = (seat.region_id, &mut seat.held) else { continue };
-            held.complete_through = holder.and_then(|agent| self.through.get(agent)).copied();
-            let of_seat = |arrival: &&Arrival| {
-                arrival.region_id == region_id && arrival.revision == held.revision
+        for (region, agent_id) in self.regions.iter_mut().zip(&self.agent_ids) {
+            let (Some(region_id), Some(assignment)) = (region.region_id, &mut region.assignment) else { continue };
+            assignment.complete_through = agent_id.and_then(|agent| self.complete_through.get(agent)).copied();
+            let matches_assignment = |arrival: &&ReceivedReport| {
+                arrival.region_id == region_id && arrival.revision == assignment.revision
             };
             let reports: Vec<&SlotReport> =
-                arrived.iter().filter(of_seat).map(|arrival| &arrival.step).collect();
+                arrived.iter().filter(matches_assignment).map(|arrival| &arrival.report).collect();
             if reports.is_empty() {
                 continue;
             }
 
-            let newest = self.newest.get(&(region_id, held.revision)).copied();
-            let rule = (held.revision, Thresholds::of(spec));
+            let previous_check = self.latest_checks.get(&(region_id, assignment.revision)).copied();
+            let rule = (assignment.revision, Thresholds::from_spec(spec));
             let row = self.rows.get(&region_id).cloned();
-            let counted = count_reports(rule, row, newest, reports, self.now);
-            match &counted.row {
+            let update = count_reports(rule, row, previous_check, reports, self.now);
+            match &update.row {
                 Some(row) => drop(self.rows.insert(region_id, row.clone())),
                 None => drop(self.rows.remove(&region_id)),
             }
-            seat.row = counted.row.or(counted.recovered);
+            region.row = update.row.or(update.recovery_row);
         }
     }
 
-    fn count_for_rate(&mut self, arrived: &[Arrival]) {
-        let Some((spec, revision)) = self.spec().zip(self.in_force()) else { return };
-        self.eventful |= self.recent.is_watched();
+    fn update_failure_rate(&mut self, arrived: &[ReceivedReport]) {
+        let Some((spec, revision)) = self.spec().zip(self.current_revision()) else { return };
+        self.is_dirty |= self.recent_checks.is_tracking();
         let current = arrived.iter().filter(|arrival| arrival.revision == revision.number);
-        let reports = current.map(|arrival| (arrival.region_id, &arrival.step));
-        count_for_rate(&mut self.recent, (spec, &mut self.seats), reports, self.now);
+        let reports = current.map(|arrival| (arrival.region_id, &arrival.report));
+        update_failure_rate(&mut self.recent_checks, (spec, &mut self.regions), reports, self.now);
     }
 
-    fn remember(&mut self, arrival: &Arrival) {
-        let SlotReport::Check(check) = &arrival.step else { return };
+    fn update_latest_check(&mut self, arrival: &ReceivedReport) {
+        let SlotReport::Check(check) = &arrival.report else { return };
         // Confirmation checks don't advance the slot, because its scheduled check may still arrive.
-        let own = check.confirmation.is_none().then_some(check.slot);
-        let seen = Newest { slot: own.unwrap_or(check.slot - 1), started_at: check.started_at };
-        let newest = self.newest.entry((arrival.region_id, arrival.revision)).or_insert(seen);
-        newest.slot = newest.slot.max(own.unwrap_or(newest.slot));
-        newest.started_at = newest.started_at.max(seen.started_at);
+        let scheduled_slot = check.confirmation.is_none().then_some(check.slot);
+        let current = LatestCheck { slot: scheduled_slot.unwrap_or(check.slot - 1), started_at: check.started_at };
+        let latest = self.latest_checks.entry((arrival.region_id, arrival.revision)).or_insert(current);
+        latest.slot = latest.slot.max(scheduled_slot.unwrap_or(latest.slot));
+        latest.started_at = latest.started_at.max(current.started_at);
     }
 
     /// Returns the next time at which a result becomes stale.
-    fn next_wake(&self) -> Option<Timestamp> {
-        let stale_after_ms = Thresholds::of(self.spec()?).stale_after_ms;
-        let known = self.seats.iter().flat_map(|seat| {
-            let held = seat.held.as_ref();
-            let through = held.and_then(|held| held.complete_through);
-            let before = held.and_then(|held| held.predecessor_through);
-            let observed = seat.row.as_ref().and_then(|row| row.observed_at);
-            [through, before, observed]
+    fn next_stale_time(&self) -> Option<Timestamp> {
+        let stale_after_ms = Thresholds::from_spec(self.spec()?).stale_after;
+        let timestamps = self.regions.iter().flat_map(|region| {
+            let assignment = region.assignment.as_ref();
+            let complete_through = assignment.and_then(|assignment| assignment.complete_through);
+            let predecessor_complete_through = assignment.and_then(|assignment| assignment.predecessor_complete_through);
+            let observed = region.row.as_ref().and_then(|row| row.observed_at);
+            [complete_through, predecessor_complete_through, observed]
         });
-        let ends = known
+        let expiry_times = timestamps
             .flatten()
             .map(|at| at.saturating_add(stale_after_ms).saturating_add(TimeDelta::MILLISECOND));
-        ends.filter(|at| *at > self.now).min()
+        expiry_times.filter(|at| *at > self.now).min()
     }
 }
 
-fn raise<'a>(through: &mut BTreeMap<&'a str, Timestamp>, agent_id: &'a str, to: Timestamp) {
-    let known = through.entry(agent_id).or_insert(to);
-    *known = to.max(*known);
+fn advance_watermark<'a>(watermarks: &mut BTreeMap<&'a str, Timestamp>, agent_id: &'a str, time: Timestamp) {
+    let watermark = watermarks.entry(agent_id).or_insert(time);
+    *watermark = time.max(*watermark);
 }

@@ -1,8 +1,8 @@
 //! Reconstructs a monitor's regions at a past time, and which of them counted towards the quorum.
 
 use super::{History, PastAssignment, Revision};
-use crate::assignment::seat_names;
-use crate::correlation::{Ability, NoVote, without_vote};
+use crate::assignment::voting_region_names;
+use crate::correlation::{VoteEligibility, VoteExclusion, vote_exclusions};
 use crate::ids::RegionId;
 use crate::time::Timestamp;
 use hyperverge_protocol::monitor::MonitorSpec;
@@ -33,53 +33,53 @@ pub struct PastRegion<'a> {
     /// The region's ID, or `None` if no region with this name had an agent.
     pub id: Option<RegionId>,
     pub assignment: Option<&'a PastAssignment>,
-    pub no_vote: Option<NoVote>,
+    pub vote_exclusion: Option<VoteExclusion>,
 }
 
 impl History {
     /// Returns the regions that `spec` selected at `now`, sorted by name.
     pub fn regions_at(&self, spec: &MonitorSpec, now: Timestamp) -> Vec<PastRegion<'_>> {
-        let same_target = self.same_target(now);
-        let named = spec.regions.iter().map(String::as_str);
-        let regions = seat_names(named, self.known(now)).into_iter().map(|name| {
-            let place = self.regions.iter().find(|place| place.name == name);
-            let id = place.filter(|place| place.is_known(now)).map(|place| place.id);
+        let revisions = self.revisions_with_same_target(now);
+        let configured = spec.regions.iter().map(String::as_str);
+        let regions = voting_region_names(configured, self.public_regions_at(now)).into_iter().map(|name| {
+            let region = self.regions.iter().find(|region| region.name == name);
+            let id = region.filter(|region| region.is_active_at(now)).map(|region| region.id);
             PastRegion {
                 name,
                 id,
-                assignment: id.and_then(|id| self.assignment(id, now)),
-                no_vote: None,
+                assignment: id.and_then(|id| self.assignment_at(id, now)),
+                vote_exclusion: None,
             }
         });
         let mut regions: Vec<PastRegion<'_>> = regions.collect();
 
-        let ability = |region: &PastRegion<'_>| {
-            let shown = self.abilities.iter().filter(|one| {
-                Some(one.region_id) == region.id && same_target.contains(&one.revision)
+        let eligibility = |region: &PastRegion<'_>| {
+            let matching = self.abilities.iter().filter(|ability| {
+                Some(ability.region_id) == region.id && revisions.contains(&ability.revision)
             });
-            Ability {
-                able_at: shown.clone().filter_map(|one| one.able_at).min().filter(|at| *at <= now),
-                has_refused: shown.clone().any(|one| one.has_refused),
+            VoteEligibility {
+                able_at: matching.clone().filter_map(|ability| ability.able_at).min().filter(|at| *at <= now),
+                has_refused: matching.clone().any(|ability| ability.has_refused),
                 assigned_at: region.assignment.map(|assignment| assignment.assigned_at),
-                is_revoked: self.revocations.iter().any(|one| {
-                    Some(one.region_id) == region.id
-                        && (one.from..one.until.unwrap_or(Timestamp::MAX)).contains(&now)
+                is_revoked: self.revocations.iter().any(|revocation| {
+                    Some(revocation.region_id) == region.id
+                        && (revocation.from..revocation.until.unwrap_or(Timestamp::MAX)).contains(&now)
                 }),
             }
         };
 
-        let abilities: Vec<Ability> = regions.iter().map(ability).collect();
-        for (region, no_vote) in regions.iter_mut().zip(without_vote(&abilities)) {
-            region.no_vote = no_vote;
+        let eligibilities: Vec<VoteEligibility> = regions.iter().map(eligibility).collect();
+        for (region, exclusion) in regions.iter_mut().zip(vote_exclusions(&eligibilities)) {
+            region.vote_exclusion = exclusion;
         }
         regions
     }
 
     /// Returns the range of consecutive revisions, ending at `now`, that share the same target.
-    fn same_target(&self, now: Timestamp) -> std::ops::RangeInclusive<i64> {
-        let past = || self.revisions.iter().rev().filter(|revision| revision.created_at <= now);
-        let Some(newest) = past().next() else { return 0..=0 };
-        let other = past().find(|one: &&Revision| !one.spec.has_same_target(&newest.spec));
-        other.map_or(0, |revision| revision.number + 1)..=newest.number
+    fn revisions_with_same_target(&self, now: Timestamp) -> std::ops::RangeInclusive<i64> {
+        let revisions = || self.revisions.iter().rev().filter(|revision| revision.created_at <= now);
+        let Some(latest) = revisions().next() else { return 0..=0 };
+        let last_different = revisions().find(|revision: &&Revision| !revision.spec.has_same_target(&latest.spec));
+        last_different.map_or(0, |revision| revision.number + 1)..=latest.number
     }
 }

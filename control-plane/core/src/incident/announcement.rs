@@ -15,9 +15,9 @@ pub struct Announcement {
 impl Announcement {
     /// Creates an announcement for an incident with the `current` finding. It is recorded as an
     /// outage unless it is low priority.
-    pub fn new(is_low_priority: bool, present: Finding, at: Timestamp) -> Self {
+    pub fn new(is_low_priority: bool, current: Finding, at: Timestamp) -> Self {
         let finding =
-            if is_low_priority { present.min(Finding::Unconfirmed) } else { Finding::Down };
+            if is_low_priority { current.min(Finding::Unconfirmed) } else { Finding::Down };
         Self { at, finding }
     }
 }
@@ -38,8 +38,8 @@ pub enum OutagePhase {
 
 impl OutagePhase {
     /// Derives the phase. `pending` is `Some(is_suppressed)` while an announcement is pending.
-    pub fn new(is_announced: bool, waiting: Option<bool>) -> Self {
-        match (is_announced, waiting) {
+    pub fn new(is_announced: bool, pending: Option<bool>) -> Self {
+        match (is_announced, pending) {
             (true, _) => Self::Announced,
             (false, Some(true)) => Self::Suppressed,
             (false, Some(false)) => Self::Due,
@@ -52,14 +52,16 @@ impl OutagePhase {
 #[derive(Serialize, Deserialize)]
 struct StoredPhase {
     paged: bool,
-    opening_waits: bool,
+    #[serde(rename = "opening_waits")]
+is_pending: bool,
     #[serde(default)]
-    opening_held: bool,
+    #[serde(rename = "opening_held")]
+is_suppressed: bool,
 }
 
 impl From<StoredPhase> for OutagePhase {
     fn from(stored: StoredPhase) -> Self {
-        Self::new(stored.paged, stored.opening_waits.then_some(stored.opening_held))
+        Self::new(stored.paged, stored.is_pending.then_some(stored.is_suppressed))
     }
 }
 
@@ -67,8 +69,8 @@ impl From<OutagePhase> for StoredPhase {
     fn from(phase: OutagePhase) -> Self {
         Self {
             paged: phase == OutagePhase::Announced,
-            opening_waits: matches!(phase, OutagePhase::Suppressed | OutagePhase::Due),
-            opening_held: phase == OutagePhase::Suppressed,
+            is_pending: matches!(phase, OutagePhase::Suppressed | OutagePhase::Due),
+            is_suppressed: phase == OutagePhase::Suppressed,
         }
     }
 }

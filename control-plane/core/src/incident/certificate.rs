@@ -4,33 +4,33 @@
 //! whichever is shorter. The second is sent when a quarter of that time remains. Replacing the
 //! certificate resolves the incident.
 
-use super::{Change, Closing, Condition, Details, Failure, Notify, Open, follow, severity};
+use super::{Change, Resolution, Condition, Details, Failure, NotifyPolicy, OpenIncident, reconcile, severity};
 use crate::correlation::{RegionState, RegionView, Scope, Verdict};
-use crate::recovery::{Ending, FailedRegion, Proof};
+use crate::recovery::{ClosureReason, FailedRegion, Proof};
 use crate::time::{TimeDelta, Timestamp};
-use crate::time_text::{elapsed, utc};
+use crate::time_text::{format_elapsed, format_utc};
 use hyperverge_protocol::failure::Observed;
 use hyperverge_protocol::monitor::MonitorSpec;
 use hyperverge_protocol::outcome::Reason;
 use std::collections::{BTreeMap, BTreeSet};
 
-const DAY_MS: TimeDelta = TimeDelta::from_days(1);
-const FIRST_WARNING_MS: TimeDelta = TimeDelta::from_days(14);
+const DAY: TimeDelta = TimeDelta::from_days(1);
+const FIRST_WARNING: TimeDelta = TimeDelta::from_days(14);
 /// How long before expiry a certificate starts being tracked. Starting early lets all monitors that
 /// share the certificate reach the first warning together.
-pub const WATCHED_MS: TimeDelta = FIRST_WARNING_MS.saturating_add(DAY_MS);
+pub const TRACKING_WINDOW: TimeDelta = FIRST_WARNING.saturating_add(DAY);
 
 /// A certificate observed by a check.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
 pub struct Certificate {
     pub expires_at: Timestamp,
     /// The certificate's total validity period, or `None` if the agent is too old to report it.
-    pub lifetime_ms: Option<TimeDelta>,
+    pub lifetime: Option<TimeDelta>,
 }
 
 /// The expiry warnings already raised for a monitor's certificate.
 #[derive(Debug, Clone, Copy, Default, PartialEq, Eq)]
-pub struct Warned {
+pub struct WarningState {
     pub expires_at: Timestamp,
     /// Number of warnings raised so far, from 0 to 2.
     pub count: i64,
@@ -41,17 +41,17 @@ pub struct Warned {
 pub struct Input<'a> {
     pub spec: &'a MonitorSpec,
     /// Whether automatic certificate warnings are enabled for this installation.
-    pub is_on: bool,
+    pub is_enabled: bool,
     /// The earliest-expiring certificate in each region's latest checks, or `None` if the checks
     /// passed without a certificate. Regions without conclusive checks are omitted.
-    pub seen: BTreeMap<String, Option<Certificate>>,
+    pub certificates: BTreeMap<String, Option<Certificate>>,
     /// Names of the voting regions. Only used if an incident is open.
     pub voters: BTreeSet<String>,
-    pub warned: Warned,
-    pub open: Option<&'a Open>,
+    pub warning_state: WarningState,
+    pub open_incident: Option<&'a OpenIncident>,
     /// Whether the monitor is down, in which case new warnings are deferred.
     pub is_down: bool,
-    pub group_wait_ms: TimeDelta,
+    pub group_wait: TimeDelta,
 }
 
 /// The planned changes to one monitor's certificate warnings.
@@ -59,124 +59,124 @@ pub struct Input<'a> {
 pub struct Plan {
     pub change: Option<Change>,
     /// The state to store, or `None` if the certificate no longer needs tracking.
-    pub warned: Option<Warned>,
+    pub warning_state: Option<WarningState>,
 }
 
 impl Certificate {
     /// Returns how many warnings should have been raised by `now`.
-    fn warnings(self, now: Timestamp) -> i64 {
-        let first = self.lifetime_ms.map_or(FIRST_WARNING_MS, |ms| FIRST_WARNING_MS.min(ms / 10));
-        let left = self.expires_at - now;
-        i64::from(left <= first) + i64::from(left <= first / 4)
+    fn warnings_due(self, now: Timestamp) -> i64 {
+        let first_threshold = self.lifetime.map_or(FIRST_WARNING, |ms| FIRST_WARNING.min(ms / 10));
+        let remaining = self.expires_at - now;
+        i64::from(remaining <= first_threshold) + i64::from(remaining <= first_threshold / 4)
     }
 }
 
 /// Returns `true` if automatic certificate warnings apply to the monitor.
-pub fn applies(spec: &MonitorSpec) -> bool {
-    let has_own = spec.warn.certificate_days.is_some() || spec.warn.certificate_share.is_some();
-    spec.enabled && !has_own && !spec.invert && spec.tls.verify && spec.http.verify
+pub fn is_applicable(spec: &MonitorSpec) -> bool {
+    let has_custom_warning = spec.warn.certificate_days.is_some() || spec.warn.certificate_share.is_some();
+    spec.enabled && !has_custom_warning && !spec.invert && spec.tls.verify && spec.http.verify
 }
 
 /// Plans the monitor's certificate warning at `now`.
 pub fn plan(input: &Input<'_>, now: Timestamp) -> Plan {
-    let (condition, warned) = condition(input, now);
+    let (condition, warning_state) = certificate_condition(input, now);
     // Fill in the incident's stage from the warning count, which is stored with the monitor.
-    let stage = Details { stage: input.warned.count, ..Details::default() };
-    let open = input.open.map(|open| Open { details: stage, ..open.clone() });
-    Plan { change: follow(open.as_ref(), condition, now), warned }
+    let stage = Details { stage: input.warning_state.count, ..Details::default() };
+    let open = input.open_incident.map(|open| OpenIncident { details: stage, ..open.clone() });
+    Plan { change: reconcile(open.as_ref(), condition, now), warning_state }
 }
 
-fn condition(input: &Input<'_>, now: Timestamp) -> (Condition, Option<Warned>) {
-    let Input { spec, warned, open, .. } = *input;
-    let closing = |what: &str| Closing {
+fn certificate_condition(input: &Input<'_>, now: Timestamp) -> (Condition, Option<WarningState>) {
+    let Input { spec, warning_state, open_incident, .. } = *input;
+    let resolution_for = |reason: &str| Resolution {
         severity: severity(Verdict::Degraded, Scope::Global, &spec.labels),
-        ..Closing::new(format!("{}: {what}", spec.name), what)
+        ..Resolution::for_warning(format!("{}: {reason}", spec.name), reason)
     };
-    let unchanged = (Condition::Unseen, Some(warned));
+    let unchanged = (Condition::Unchanged, Some(warning_state));
 
-    if !input.is_on || !applies(spec) {
-        let closing = closing("the automatic warning of its certificate is switched off");
-        return (closing.because(Ending::RuleOff), spec.enabled.then(Warned::default));
+    if !input.is_enabled || !is_applicable(spec) {
+        let resolution = resolution_for("the automatic warning of its certificate is switched off");
+        return (resolution.resolve_without_recovery(ClosureReason::RuleDisabled), spec.enabled.then(WarningState::default));
     }
-    if input.seen.is_empty() {
+    if input.certificates.is_empty() {
         return unchanged;
     }
-    let Some(&first) = input.seen.values().flatten().min() else {
-        return (closing("its checks no longer use a certificate").because(Ending::Changed), None);
+    let Some(&earliest) = input.certificates.values().flatten().min() else {
+        return (resolution_for("its checks no longer use a certificate").resolve_without_recovery(ClosureReason::SubjectChanged), None);
     };
 
-    let due = Warned { expires_at: first.expires_at, count: first.warnings(now) };
-    if due.count > 0 && (open.is_none() || due.expires_at <= warned.expires_at) {
-        let is_news = open.map_or(!input.is_down, |_| due.count > warned.count);
-        return if is_news { (warning(input, first, now).into(), Some(due)) } else { unchanged };
+    let due = WarningState { expires_at: earliest.expires_at, count: earliest.warnings_due(now) };
+    if due.count > 0 && (open_incident.is_none() || due.expires_at <= warning_state.expires_at) {
+        let should_warn = open_incident.map_or(!input.is_down, |_| due.count > warning_state.count);
+        return if should_warn { (expiry_warning(input, earliest, now).into(), Some(due)) } else { unchanged };
     }
 
-    let next = (due.expires_at - now <= WATCHED_MS).then(Warned::default);
-    let Some(open) = open else { return (Condition::Unseen, next) };
+    let next = (due.expires_at - now <= TRACKING_WINDOW).then(WarningState::default);
+    let Some(open) = open_incident else { return (Condition::Unchanged, next) };
     // At this point, every region with a result sees a renewed certificate.
-    let renewed = views(input, |_| false, "", now);
-    let failed = FailedRegion::among(&open.regions, &[RegionState::Degraded]);
-    match Proof::of_regions(&failed, &renewed) {
-        None if failed.iter().any(|it| input.voters.contains(&it.region)) => unchanged,
+    let renewed = region_views(input, |_| false, "", now);
+    let failed = FailedRegion::filter_by_state(&open.regions, &[RegionState::Degraded]);
+    match Proof::from_regions(&failed, &renewed) {
+        None if failed.iter().any(|failure| input.voters.contains(&failure.region)) => unchanged,
         None => {
-            let what = "the regions that saw its certificate expire no longer check it";
-            (closing(what).because(Ending::Rescoped), next)
+            let reason = "the regions that saw its certificate expire no longer check it";
+            (resolution_for(reason).resolve_without_recovery(ClosureReason::RegionsRemoved), next)
         }
         proof => {
-            let until = utc(due.expires_at);
-            let what = format!("its certificate was renewed, and is valid until {until}");
-            (closing(&what).if_proven(proof), next)
+            let until = format_utc(due.expires_at);
+            let reason = format!("its certificate was renewed, and is valid until {until}");
+            (resolution_for(&reason).resolve_if_recovered(proof), next)
         }
     }
 }
 
-fn warning(input: &Input<'_>, certificate: Certificate, now: Timestamp) -> Failure {
-    let left = certificate.expires_at - now;
-    let when = match left > TimeDelta::ZERO {
-        true => format!("certificate expires in {}", elapsed(left)),
+fn expiry_warning(input: &Input<'_>, certificate: Certificate, now: Timestamp) -> Failure {
+    let remaining = certificate.expires_at - now;
+    let expiry = match remaining > TimeDelta::ZERO {
+        true => format!("certificate expires in {}", format_elapsed(remaining)),
         false => "certificate has expired".to_owned(),
     };
-    let regions = views(input, |it| it.warnings(now) > 0, &when, now);
-    let is_everywhere = regions.iter().all(|region| region.state == RegionState::Degraded);
+    let regions = region_views(input, |cert| cert.warnings_due(now) > 0, &expiry, now);
+    let is_global = regions.iter().all(|region| region.state == RegionState::Degraded);
 
     // Never narrow the scope, so that the second warning counts as worse than the first even if
     // fewer regions see it.
-    let scope = if is_everywhere { Scope::Global } else { Scope::Regional };
-    let scope = input.open.map_or(scope, |open| open.scope.max(scope));
+    let scope = if is_global { Scope::Global } else { Scope::Regional };
+    let scope = input.open_incident.map_or(scope, |open| open.scope.max(scope));
 
-    let summary = format!("{}: its {when} ({})", input.spec.name, utc(certificate.expires_at));
+    let summary = format!("{}: its {expiry} ({})", input.spec.name, format_utc(certificate.expires_at));
     let reason = "a certificate warns at 14 days or a tenth of its life, and at a quarter of that";
     Failure {
         verdict: Verdict::Degraded,
         scope,
         severity: severity(Verdict::Degraded, scope, &input.spec.labels),
         regions,
-        details: Details { stage: certificate.warnings(now), ..Details::default() },
-        notify: Notify::IfWorse { wait_ms: input.group_wait_ms },
+        details: Details { stage: certificate.warnings_due(now), ..Details::default() },
+        notify: NotifyPolicy::IfNewOrWorse { delay: input.group_wait },
         ..Failure::warning(&Reason::CertificateDays.as_str(), summary, now, reason)
     }
 }
 
 /// Builds the region states, marking a region as degraded if its certificate satisfies
 /// `is_expiring`.
-fn views(
+fn region_views(
     input: &Input<'_>,
-    expires: impl Fn(Certificate) -> bool,
-    when: &str,
+    is_expiring: impl Fn(Certificate) -> bool,
+    expiry: &str,
     now: Timestamp,
 ) -> Vec<RegionView> {
-    let since = input.open.map_or(now, |open| open.started_at);
-    let view = |(region, seen): (&String, &Option<Certificate>)| {
-        let expires = seen.is_some_and(&expires);
+    let since = input.open_incident.map_or(now, |open| open.started_at);
+    let view = |(region, certificate): (&String, &Option<Certificate>)| {
+        let expires = certificate.is_some_and(&is_expiring);
         RegionView {
             region: region.clone(),
             region_id: None,
             state: if expires { RegionState::Degraded } else { RegionState::Up },
             since: expires.then_some(since),
             reason: expires.then(|| Reason::CertificateDays.as_str()),
-            message: expires.then(|| format!("{when}, expected a renewal")),
-            failure: expires.then(|| Box::new(Observed::Summary(when.to_owned()).into())),
+            message: expires.then(|| format!("{expiry}, expected a renewal")),
+            failure: expires.then(|| Box::new(Observed::Summary(expiry.to_owned()).into())),
         }
     };
-    input.seen.iter().map(view).collect()
+    input.certificates.iter().map(view).collect()
 }

@@ -1,30 +1,30 @@
 //! Incidents for channels that fail to deliver notifications. They are reported through other
 //! channels.
 
-use super::{Closing, Condition, Details, Failure, Open};
-use crate::notification::clean;
-use crate::recovery::{Ending, Observation, Proof};
+use super::{Resolution, Condition, Details, Failure, OpenIncident};
+use crate::notification::sanitise_line;
+use crate::recovery::{ClosureReason, Observation, Proof};
 use crate::time::{TimeDelta, Timestamp};
-use crate::time_text::elapsed;
+use crate::time_text::format_elapsed;
 
 /// The cause recorded for channel incidents.
 pub const CAUSE: &str = "channel_fails";
 /// How long a channel must fail before it is reported, since its receiver may just be restarting.
-pub const FAILS_MS: TimeDelta = TimeDelta::from_mins(5);
+pub const FAILURE_GRACE_PERIOD: TimeDelta = TimeDelta::from_mins(5);
 
 /// Returns the condition for a failing channel, given the last `error` from its receiver.
-pub fn failing(name: &str, since: Timestamp, why: &str, now: Timestamp) -> Condition {
-    let (name, why, lasted) = (clean(name), clean(why), elapsed(now.saturating_since(since)));
-    let summary = format!("the channel {name} has accepted no notification for {lasted}: {why}");
+pub fn failing_condition(name: &str, since: Timestamp, error: &str, now: Timestamp) -> Condition {
+    let (name, error, duration) = (sanitise_line(name), sanitise_line(error), format_elapsed(now.saturating_since(since)));
+    let summary = format!("the channel {name} has accepted no notification for {duration}: {error}");
     let reason = "other channels are notified, because this one fails";
-    let details = Details { delivery_error: Some(why), ..Details::default() };
+    let details = Details { delivery_error: Some(error), ..Details::default() };
     Failure { details, ..Failure::warning(CAUSE, summary, since, reason) }.into()
 }
 
 /// Returns the condition for a channel that is no longer marked as failing. `accepted_at` is the
 /// time of its latest successful delivery.
-pub fn cleared(
-    open: &Open,
+pub fn cleared_condition(
+    open: &OpenIncident,
     name: &str,
     accepted_at: Option<Timestamp>,
     now: Timestamp,
@@ -34,14 +34,14 @@ pub fn cleared(
         open.started_at,
         now,
     ) else {
-        return unwatched(name, Ending::Changed);
+        return unrecovered_condition(name, ClosureReason::SubjectChanged);
     };
-    let summary = format!("the channel {} no longer fails", clean(name));
-    Closing::new(summary, "its receiver accepted a notification").if_proven(Some(proof))
+    let summary = format!("the channel {} no longer fails", sanitise_line(name));
+    Resolution::for_warning(summary, "its receiver accepted a notification").resolve_if_recovered(Some(proof))
 }
 
 /// Returns the condition for a failing channel that was deleted, disabled or edited.
-pub fn unwatched(name: &str, ending: Ending) -> Condition {
-    let summary = format!("the channel {} was {ending} while it failed", clean(name));
-    Closing::new(summary, "it has accepted no notification since").because(ending)
+pub fn unrecovered_condition(name: &str, ending: ClosureReason) -> Condition {
+    let summary = format!("the channel {} was {ending} while it failed", sanitise_line(name));
+    Resolution::for_warning(summary, "it has accepted no notification since").resolve_without_recovery(ending)
 }

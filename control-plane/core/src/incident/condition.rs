@@ -6,7 +6,7 @@
 
 use super::{Details, Intent};
 use crate::correlation::{RegionView, Scope, Verdict};
-use crate::recovery::{End, Ending, Proof};
+use crate::recovery::{ResolutionOutcome, ClosureReason, Proof};
 use crate::severity::Severity;
 use crate::time::{TimeDelta, Timestamp};
 
@@ -16,13 +16,13 @@ pub enum Condition {
     /// Opens an incident, or updates the open incident if the failure has changed.
     Failing(Box<Failure>),
     /// The subject is healthy but has been flapping, so its incident stays open until it is stable.
-    Settling(Proof, Closing),
+    Settling(Proof, Resolution),
     /// Resolves the open incident, if any, and records whether the subject actually recovered.
-    Over(End, Closing),
+    Resolved(ResolutionOutcome, Resolution),
     /// There is no evidence of a change, so an open incident stays open.
     ///
     /// This does not imply that the subject is healthy: there may simply be no data.
-    Unseen,
+    Unchanged,
 }
 
 /// An ongoing failure, with everything needed to open or update an incident.
@@ -35,34 +35,34 @@ pub struct Failure {
     pub cause: Option<String>,
     /// One-sentence description shown to users.
     pub summary: String,
-    pub since: Timestamp,
+    pub started_at: Timestamp,
     /// Whether `started_at` replaces the start time of an open incident when it is updated.
     ///
     /// Monitors set this because an outage starts when a quorum of regions is failing, which can be
     /// later than the regional failure that opened the incident.
-    pub moves_start: bool,
+    pub overrides_start: bool,
     pub regions: Vec<RegionView>,
     pub details: Details,
-    pub notify: Notify,
+    pub notify: NotifyPolicy,
     /// Human-readable explanations of why the incident was opened or updated.
     pub reasons: Vec<String>,
 }
 
 /// Determines when a `Failure` requests a notification.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
-pub enum Notify {
+pub enum NotifyPolicy {
     /// Requests a low-priority notification when the incident opens or gets worse.
     ///
     /// The delay allows related incidents to be grouped into one notification.
-    IfWorse { wait_ms: TimeDelta },
+    IfNewOrWorse { delay: TimeDelta },
     /// Requests the given notification if the incident opens or changes in any way. With `None`,
     /// the change is recorded silently.
-    With(Option<Intent>),
+    Explicit(Option<Intent>),
 }
 
 /// The update applied to an incident when it resolves or starts settling.
 #[derive(Debug, Clone, PartialEq, Eq)]
-pub struct Closing {
+pub struct Resolution {
     pub summary: String,
     pub severity: Severity,
     /// New region states, or `None` to leave the incident's regions unchanged.
@@ -76,26 +76,26 @@ impl Failure {
     /// Creates a warning that requests an immediate, low-priority notification.
     ///
     /// Use this for problems other than failed checks, such as an offline agent or low disk space.
-    pub fn warning(cause: &str, summary: String, since: Timestamp, reason: &str) -> Self {
+    pub fn warning(cause: &str, summary: String, started_at: Timestamp, reason: &str) -> Self {
         Self {
             verdict: Verdict::Unknown,
             scope: Scope::Global,
             severity: Severity::Warning,
             cause: Some(cause.to_owned()),
             summary,
-            since,
-            moves_start: false,
+            started_at,
+            overrides_start: false,
             regions: Vec::new(),
             details: Details::default(),
-            notify: Notify::IfWorse { wait_ms: TimeDelta::ZERO },
+            notify: NotifyPolicy::IfNewOrWorse { delay: TimeDelta::ZERO },
             reasons: vec![reason.to_owned()],
         }
     }
 }
 
-impl Closing {
+impl Resolution {
     /// Creates the resolution for an incident opened with `Failure::warning`.
-    pub fn new(summary: String, reason: &str) -> Self {
+    pub fn for_warning(summary: String, reason: &str) -> Self {
         Self {
             summary,
             severity: Severity::Warning,
@@ -108,20 +108,20 @@ impl Closing {
     /// Returns a condition that resolves the incident only if there is proof of recovery.
     ///
     /// Requiring proof ensures that missing data is never mistaken for a recovery.
-    pub fn if_proven(self, proof: Option<Proof>) -> Condition {
-        proof.map_or(Condition::Unseen, |proof| Condition::Over(End::Recovered(proof), self))
+    pub fn resolve_if_recovered(self, proof: Option<Proof>) -> Condition {
+        proof.map_or(Condition::Unchanged, |proof| Condition::Resolved(ResolutionOutcome::Recovered(proof), self))
     }
 
     /// Returns a condition that resolves the incident even though the subject may still be failing,
     /// for example because its monitor was disabled.
-    pub fn because(self, ending: Ending) -> Condition {
-        Condition::Over(End::Unrecovered(ending), self)
+    pub fn resolve_without_recovery(self, ending: ClosureReason) -> Condition {
+        Condition::Resolved(ResolutionOutcome::Unrecovered(ending), self)
     }
 }
 
 impl Condition {
     /// Returns the failure's summary, or `None` for any other condition.
-    pub fn summary(&self) -> Option<&str> {
+    pub fn failure_summary(&self) -> Option<&str> {
         if let Self::Failing(failure) = self { Some(&failure.summary) } else { None }
     }
 }

@@ -1,11 +1,11 @@
 //! Corrects an incident's start and end times to match the verdict history.
 
-use super::late::from_to;
-use super::{Delay, Details, Incident, sentence};
+use super::late::format_time_range;
+use super::{DetectionDelay, Details, Incident, sentence};
 use crate::time::{TimeDelta, Timestamp};
 
 /// Corrections smaller than this don't add an event to the timeline.
-const NOTABLE_MS: TimeDelta = TimeDelta::from_secs(1);
+const MIN_REPORTED_CORRECTION: TimeDelta = TimeDelta::from_secs(1);
 
 /// An incident's times and summary after correction from the verdict history.
 #[derive(Debug, Clone, PartialEq, Eq)]
@@ -22,39 +22,39 @@ pub struct CorrectedSpan {
 /// nothing changes.
 ///
 /// `all_recovered` indicates that the history shows a recovery in every region.
-pub fn corrected(
+pub fn correct_span(
     incident: &Incident,
     (started_at, recovered_at): (Option<Timestamp>, Option<Timestamp>),
-    is_all_up: bool,
-    delay: Option<Delay>,
+    all_recovered: bool,
+    delay: Option<DetectionDelay>,
 ) -> Option<CorrectedSpan> {
     let started_at = started_at.unwrap_or(incident.started_at);
     let recovered_at = incident.resolved_at.and(recovered_at).or(incident.recovered_at);
     let (mut summary, mut details) = (incident.summary.clone(), incident.details.clone());
 
-    if let Some((end, words)) = recovered_at.zip(details.recovery.as_mut()) {
-        words.unseen.take_if(|_| is_all_up);
-        let is_news = !incident.paged && end < incident.opened_at;
-        details.delay = details.delay.or(delay.filter(|_| is_news));
-        let lasted = end - started_at;
-        let has_moved = incident.ended_at().map(|at| at - incident.started_at) != Some(lasted);
-        if has_moved
-            || (Some(&*words), details.delay)
+    if let Some((end, recovery)) = recovered_at.zip(details.recovery.as_mut()) {
+        recovery.no_data_note.take_if(|_| all_recovered);
+        let was_detected_late = !incident.paged && end < incident.opened_at;
+        details.delay = details.delay.or(delay.filter(|_| was_detected_late));
+        let duration = end - started_at;
+        let duration_changed = incident.ended_at().map(|at| at - incident.started_at) != Some(duration);
+        if duration_changed
+            || (Some(&*recovery), details.delay)
                 != (incident.details.recovery.as_ref(), incident.details.delay)
         {
-            summary = sentence::recovered(&incident.subject_name, lasted, words, details.delay);
+            summary = sentence::recovery_summary(&incident.subject_name, duration, recovery, details.delay);
         }
     }
 
-    let end_moved = recovered_at
+    let end_shift = recovered_at
         .zip(incident.ended_at())
         .map_or(TimeDelta::ZERO, |(new, old)| (new - old).abs());
     let event =
-        (end_moved.max((started_at - incident.started_at).abs()) >= NOTABLE_MS).then(|| {
-            format!("The checks show that the outage lasted {}", from_to(started_at, recovered_at))
+        (end_shift.max((started_at - incident.started_at).abs()) >= MIN_REPORTED_CORRECTION).then(|| {
+            format!("The checks show that the outage lasted {}", format_time_range(started_at, recovered_at))
         });
 
     let before = (incident.started_at, incident.recovered_at, &incident.summary);
-    let changes = (started_at, recovered_at, &summary) != before;
-    changes.then_some(CorrectedSpan { started_at, recovered_at, summary, details, event })
+    let has_changed = (started_at, recovered_at, &summary) != before;
+    has_changed.then_some(CorrectedSpan { started_at, recovered_at, summary, details, event })
 }

@@ -1,8 +1,8 @@
 //! Incident data that has no database column of its own. Summaries are generated from this data.
 
-use super::Delay;
+use super::DetectionDelay;
 use crate::ids::ChannelId;
-use crate::recovery::{EndFacts, FailedRegion};
+use crate::recovery::{StoredResolution, FailedRegion};
 use hyperverge_protocol::monitor::Quorum;
 use serde::{Deserialize, Serialize};
 use std::collections::BTreeSet;
@@ -21,7 +21,8 @@ pub struct Details {
     /// Channels that aren't notified of an SLO incident, because they already know about the
     /// underlying outages.
     #[serde(skip_serializing_if = "is_default")]
-    pub spared: BTreeSet<ChannelId>,
+    #[serde(rename = "spared")]
+pub exempt_channels: BTreeSet<ChannelId>,
     /// The items listed in the summary. The incident is updated whenever this set changes.
     #[serde(skip_serializing_if = "is_default")]
     pub members: BTreeSet<String>,
@@ -31,18 +32,20 @@ pub struct Details {
     pub definition: Option<String>,
     /// Percentage of failed checks, for a failure rate incident.
     #[serde(skip_serializing_if = "is_default")]
-    pub percent: Option<u32>,
+    #[serde(rename = "percent")]
+pub failure_percent: Option<u32>,
     /// The monitor's failure as of the last time that it reached the quorum.
     #[serde(skip_serializing_if = "is_default")]
-    pub quorum: Option<QuorumFailure>,
+    #[serde(rename = "quorum")]
+pub quorum_failure: Option<QuorumFailure>,
     #[serde(skip_serializing_if = "is_default")]
-    pub end: Option<EndFacts>,
+    pub end: Option<StoredResolution>,
     /// The parts of the recovery summary. Set if the summary includes the failure's duration.
     #[serde(skip_serializing_if = "is_default")]
-    pub recovery: Option<RecoveryWords>,
+    pub recovery: Option<RecoveryText>,
     /// Why the incident was reported late.
     #[serde(skip_serializing_if = "is_default")]
-    pub delay: Option<Delay>,
+    pub delay: Option<DetectionDelay>,
     /// The delivery error of a failing channel.
     #[serde(skip_serializing_if = "is_default")]
     pub delivery_error: Option<String>,
@@ -54,7 +57,8 @@ pub struct QuorumFailure {
     /// The regions that failed. Only these regions can prove a recovery.
     pub regions: Vec<FailedRegion>,
     /// A short description of the error that the regions observed.
-    pub seen: Option<String>,
+    #[serde(rename = "seen")]
+pub description: Option<String>,
     pub rule: Option<FailureRule>,
 }
 
@@ -68,11 +72,13 @@ pub struct FailureRule {
 
 /// The parts of a recovery summary that follow the duration.
 #[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize)]
-pub struct RecoveryWords {
+pub struct RecoveryText {
     /// A clause listing the regions that failed and now have no data.
     #[serde(default, skip_serializing_if = "is_default")]
-    pub unseen: Option<String>,
-    pub rest: String,
+    #[serde(rename = "unseen")]
+pub no_data_note: Option<String>,
+    #[serde(rename = "rest")]
+pub suffix: String,
     /// Whether the failure was an inverted check, where the target responded although it shouldn't.
     #[serde(default, skip_serializing_if = "is_default")]
     pub was_inverted: bool,

@@ -1,44 +1,44 @@
 //! Incidents for low disk space on the database's volume.
 
-use super::{Closing, Condition, Failure, Open};
-use crate::capacity::NOTIFIED_DAYS;
-use crate::recovery::{Ending, Observation, Proof};
+use super::{Resolution, Condition, Failure, OpenIncident};
+use crate::capacity::DISK_FULL_WARNING_DAYS;
+use crate::recovery::{ClosureReason, Observation, Proof};
 use crate::time::Timestamp;
 
 /// The cause recorded for disk space incidents.
 pub const CAUSE: &str = "disk_full_soon";
 /// Extra headroom required to resolve the incident, so that it doesn't flap.
-const MARGIN_DAYS: i64 = 7;
+const HYSTERESIS_DAYS: i64 = 7;
 
 /// Returns the disk's condition, given the `free_bytes` measured at `now`. `days_until_full` is
 /// `None` if the disk isn't expected to fill up.
 pub fn condition(
-    open: Option<&Open>,
-    days: Option<i64>,
+    open: Option<&OpenIncident>,
+    days_until_full: Option<i64>,
     free_bytes: Option<i64>,
     now: Timestamp,
 ) -> Condition {
-    let Some(free) = free_bytes.map(|bytes| bytes / 1_000_000) else {
+    let Some(free_mb) = free_bytes.map(|bytes| bytes / 1_000_000) else {
         let summary = "the disk of the database cannot be measured any more".to_owned();
-        return Closing::new(summary, "watch it on its own host").because(Ending::Unobserved);
+        return Resolution::for_warning(summary, "watch it on its own host").resolve_without_recovery(ClosureReason::Unobserved);
     };
 
-    let when = match days {
+    let when = match days_until_full {
         Some(0) => "today".to_owned(),
         Some(1) => "in 1 day".to_owned(),
-        Some(days) if days <= NOTIFIED_DAYS => format!("in {days} days"),
-        Some(days) if days <= NOTIFIED_DAYS + MARGIN_DAYS => return Condition::Unseen,
+        Some(days) if days <= DISK_FULL_WARNING_DAYS => format!("in {days} days"),
+        Some(days) if days <= DISK_FULL_WARNING_DAYS + HYSTERESIS_DAYS => return Condition::Unchanged,
         _ => {
             let summary = "the disk of the database has room again".to_owned();
             let proof = open.and_then(|open| {
                 Proof::from_observation(Some(Observation::FreeDiskSpace(now)), open.started_at, now)
             });
-            return Closing::new(summary, "it will not be full within weeks").if_proven(proof);
+            return Resolution::for_warning(summary, "it will not be full within weeks").resolve_if_recovered(proof);
         }
     };
 
     let summary = format!(
-        "the disk of the database is full {when}: {free} MB are free. Make room, or keep results \
+        "the disk of the database is full {when}: {free_mb} MB are free. Make room, or keep results \
          for fewer days"
     );
     Failure::warning(CAUSE, summary, now, "results of the last days would fill it by then").into()

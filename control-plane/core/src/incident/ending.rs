@@ -1,123 +1,123 @@
 //! Decides when and how a monitor's incident resolves.
 
 use super::life_cycle::failing_regions;
-use super::severity::with_cause;
-use super::{Change, Closing, Condition, Details, Finding, Input, Open, follow, sentence};
+use super::severity::severity_with_cause;
+use super::{Change, Resolution, Condition, Details, Finding, Input, OpenIncident, reconcile, sentence};
 use crate::correlation::{DISTRUSTED, Evaluation, RegionState, RegionView, Verdict};
-use crate::recovery::{End, Ending, FailedRegion, Proof};
+use crate::recovery::{ResolutionOutcome, ClosureReason, FailedRegion, Proof};
 use crate::time::{TimeDelta, Timestamp};
 use std::collections::{BTreeMap, BTreeSet};
 
 /// A result that arrives later than this is assumed to have been queued on its agent.
-const LATE_MS: TimeDelta = TimeDelta::from_secs(5);
+const LATE_RESULT_THRESHOLD: TimeDelta = TimeDelta::from_secs(5);
 
-impl Open {
+impl OpenIncident {
     /// Returns the regions that failed, and so can prove that the incident has recovered.
     fn failed_regions(&self) -> Vec<FailedRegion> {
-        let present = || Finding::stored(self.verdict, self.scope).failed_regions(&self.regions);
-        self.details.quorum.as_ref().map_or_else(present, |quorum| quorum.regions.clone())
+        let currently_failing = || Finding::from_stored(self.verdict, self.scope).failed_regions(&self.regions);
+        self.details.quorum_failure.as_ref().map_or_else(currently_failing, |quorum| quorum.regions.clone())
     }
 
     /// Returns proof that a region that failed has recovered, if there is any.
-    pub fn proof(&self, evaluation: &Evaluation) -> Option<Proof> {
-        Proof::of_regions(&self.failed_regions(), &evaluation.regions)
+    pub fn recovery_proof(&self, evaluation: &Evaluation) -> Option<Proof> {
+        Proof::from_regions(&self.failed_regions(), &evaluation.regions)
     }
 
     /// Returns the regions that failed and now have no data, so that their recovery can't be
     /// confirmed.
-    pub fn unseen<'a>(&self, evaluation: &'a Evaluation) -> Vec<&'a RegionView> {
-        let failing: BTreeSet<&str> = failing_regions(&self.regions).map(|it| it.0).collect();
-        evaluation.of(RegionState::Unknown).filter(|now| failing.contains(&*now.region)).collect()
+    pub fn failed_regions_without_data<'a>(&self, evaluation: &'a Evaluation) -> Vec<&'a RegionView> {
+        let failing: BTreeSet<&str> = failing_regions(&self.regions).map(|entry| entry.0).collect();
+        evaluation.regions_in(RegionState::Unknown).filter(|view| failing.contains(&*view.region)).collect()
     }
 }
 
 /// Returns a condition that closes the incident for a reason other than a successful check, if such
 /// a reason applies.
-pub(super) fn without_recovery(input: &Input, open: &Open) -> Option<Condition> {
+pub(super) fn unrecovered_condition(input: &Input, open: &OpenIncident) -> Option<Condition> {
     let Input { name, labels, evaluation, .. } = input;
-    let ending = ending(input, open).filter(|_| evaluation.verdict != Verdict::Down)?;
-    let (summary, why) = sentence::unrecovered(name, open, ending, evaluation);
-    let end = End::Unrecovered(ending);
-    let mut closing = closing(open, labels, (summary, why));
-    closing.regions = Some(evaluation.regions.clone());
-    closing.reasons.push(evaluation.arithmetic());
-    Some(Condition::Over(end, closing))
+    let ending = find_ending(input, open).filter(|_| evaluation.verdict != Verdict::Down)?;
+    let (summary, reason) = sentence::unrecovered_summary(name, open, ending, evaluation);
+    let end = ResolutionOutcome::Unrecovered(ending);
+    let mut resolution = build_resolution(open, labels, (summary, reason));
+    resolution.regions = Some(evaluation.regions.clone());
+    resolution.reasons.push(evaluation.describe_votes());
+    Some(Condition::Resolved(end, resolution))
 }
 
-fn ending(input: &Input, open: &Open) -> Option<Ending> {
+fn find_ending(input: &Input, open: &OpenIncident) -> Option<ClosureReason> {
     let evaluation = &input.evaluation;
     let is_known = evaluation.verdict != Verdict::Unknown;
-    let rules = open.details.quorum.as_ref().and_then(|it| it.rule).zip(input.rule);
-    let is_above_share = rules
-        .is_some_and(|(then, now)| now.rate_percent > then.rate_percent.max(open.details.percent));
-    if open.is_rate() && (input.is_rate_off || (is_above_share && !evaluation.is_rate())) {
-        return Some(Ending::RuleOff);
+    let rules = open.details.quorum_failure.as_ref().and_then(|failure| failure.rule).zip(input.rule);
+    let rate_threshold_raised = rules
+        .is_some_and(|(old, new)| new.rate_percent > old.rate_percent.max(open.details.failure_percent));
+    if open.is_failure_rate() && (input.failure_rate_disabled || (rate_threshold_raised && !evaluation.is_failure_rate())) {
+        return Some(ClosureReason::RuleDisabled);
     }
 
     let mut failed = open.failed_regions();
-    if failed.is_empty() || open.proof(evaluation).is_some() {
+    if failed.is_empty() || open.recovery_proof(evaluation).is_some() {
         return None;
     }
 
-    failed.retain(|it| it.state != RegionState::Unknown);
-    let view = |it: &FailedRegion| evaluation.regions.iter().find(|now| now.region == it.region);
-    let is_removed = |it: &FailedRegion| view(it).is_none() || input.revoked.contains(&it.region);
-    let is_distrusted = |it| view(it).is_some_and(|now| now.reason.as_deref() == Some(DISTRUSTED));
-    let is_below = evaluation.verdict == Verdict::Up || (open.is_outage() && !evaluation.is_rate());
-    let is_raised =
-        rules.is_some_and(|(then, _)| then.quorum.votes(evaluation.seats) < evaluation.needed);
+    failed.retain(|failure| failure.state != RegionState::Unknown);
+    let current_view = |failure: &FailedRegion| evaluation.regions.iter().find(|view| view.region == failure.region);
+    let is_removed = |failure: &FailedRegion| current_view(failure).is_none() || input.revoked_regions.contains(&failure.region);
+    let is_distrusted = |failure| current_view(failure).is_some_and(|view| view.reason.as_deref() == Some(DISTRUSTED));
+    let is_below_quorum = evaluation.verdict == Verdict::Up || (open.is_outage() && !evaluation.is_failure_rate());
+    let quorum_raised =
+        rules.is_some_and(|(old, _)| old.quorum.votes(evaluation.voting_regions) < evaluation.quorum);
 
     if failed.iter().all(is_removed) {
-        Some(Ending::Rescoped)
+        Some(ClosureReason::RegionsRemoved)
     } else if !open.is_announced() && evaluation.down == 0 && failed.iter().all(is_distrusted) {
-        Some(Ending::Distrusted)
+        Some(ClosureReason::Distrusted)
     } else {
-        (is_known && is_below && is_raised).then_some(Ending::Quorum)
+        (is_known && is_below_quorum && quorum_raised).then_some(ClosureReason::QuorumRaised)
     }
 }
 
 /// Returns the condition that resolves an incident after its monitor has recovered.
-pub(super) fn recovered(input: &Input, open: &Open, proof: Proof, now: Timestamp) -> Condition {
-    let (evaluation, end) = (&input.evaluation, End::Recovered(proof));
-    let (remains, unseen) = (sentence::remains(evaluation), open.unseen(evaluation));
-    let why = match remains {
+pub(super) fn recovered_condition(input: &Input, open: &OpenIncident, proof: Proof, now: Timestamp) -> Condition {
+    let (evaluation, end) = (&input.evaluation, ResolutionOutcome::Recovered(proof));
+    let (remaining_warning, without_data) = (sentence::describe_remaining_warning(evaluation), open.failed_regions_without_data(evaluation));
+    let reason = match remaining_warning {
         None => "the verdict is up and no region is down",
         Some(_) => "the outage is over, and a warning remains",
     };
-    let why = format!("{why}: {}", evaluation.arithmetic());
+    let reason = format!("{reason}: {}", evaluation.describe_votes());
 
-    let (remains, lasted) =
-        (remains.unwrap_or_default(), recovered_at(input, now) - open.started_at);
+    let (remaining_warning, duration) =
+        (remaining_warning.unwrap_or_default(), recovered_at(input, now) - open.started_at);
     let mut details = open.details.clone();
-    let lacked_data = Finding::stored(open.verdict, open.scope) == Finding::NoData;
-    let summary = if lacked_data && open.widest_down.is_none() {
-        sentence::checked_again(&input.name, lasted) + &remains
+    let lacked_data = Finding::from_stored(open.verdict, open.scope) == Finding::NoData;
+    let summary = if lacked_data && open.max_down_scope.is_none() {
+        sentence::checks_resumed_summary(&input.name, duration) + &remaining_warning
     } else {
-        let words = details.recovery.insert(sentence::recovery_words(open, &unseen, &remains));
-        sentence::recovered(&input.name, lasted, words, None)
+        let text = details.recovery.insert(sentence::recovery_text(open, &without_data, &remaining_warning));
+        sentence::recovery_summary(&input.name, duration, text, None)
     };
 
-    let mut closing = closing(open, &input.labels, (summary, &why));
-    (closing.regions, closing.details) = (Some(evaluation.regions.clone()), Some(details.into()));
-    let lost = unseen.iter().map(|it| format!("{} saw it fail and has no data now", it.region));
-    closing.reasons.extend(lost);
-    let early = input.wait_ended_by.iter();
-    closing.reasons.extend(early.map(|by| format!("{by} ended the wait after flapping")));
-    Condition::Over(end, closing)
+    let mut resolution = build_resolution(open, &input.labels, (summary, &reason));
+    (resolution.regions, resolution.details) = (Some(evaluation.regions.clone()), Some(details.into()));
+    let no_data_reasons = without_data.iter().map(|view| format!("{} saw it fail and has no data now", view.region));
+    resolution.reasons.extend(no_data_reasons);
+    let skipped_by = input.settle_skipped_by.iter();
+    resolution.reasons.extend(skipped_by.map(|user| format!("{user} ended the wait after flapping")));
+    Condition::Resolved(end, resolution)
 }
 
 /// Returns when the failure actually ended, for an incident that resolves at `now`.
 pub fn recovered_at(input: &Input, now: Timestamp) -> Timestamp {
-    let Some(open) = &input.open else { return now };
+    let Some(open) = &input.open_incident else { return now };
 
     // For a flapping incident, the recovery happened at the start of the settling period.
-    let settled = input.settle_until.map(|until| until - input.flap.settle_ms);
-    let is_seen = open.unseen(&input.evaluation).is_empty();
-    let is_local = Finding::stored(open.verdict, open.scope) == Finding::Local && !open.is_outage();
-    let last_region = last_recovery(open, &input.evaluation).filter(|_| is_local);
-    let recovered = last_region.or(input.evaluation.since);
-    let seen = over_before(open, &input.evaluation).or(settled).or(recovered);
-    let since = input.recovered_at.or(seen.filter(|_| is_seen));
+    let settle_start = input.settle_until.map(|until| until - input.flap.settle);
+    let has_complete_data = open.failed_regions_without_data(&input.evaluation).is_empty();
+    let is_local = Finding::from_stored(open.verdict, open.scope) == Finding::Local && !open.is_outage();
+    let last_region_recovery = last_recovery(open, &input.evaluation).filter(|_| is_local);
+    let recovered = last_region_recovery.or(input.evaluation.since);
+    let observed = recovery_before_opening(open, &input.evaluation).or(settle_start).or(recovered);
+    let since = input.recovered_at.or(observed.filter(|_| has_complete_data));
     since
         .filter(|since| (open.started_at + TimeDelta::MILLISECOND..=now).contains(since))
         .unwrap_or(now)
@@ -128,49 +128,49 @@ pub fn recovered_at(input: &Input, now: Timestamp) -> Timestamp {
 ///
 /// This happens when regions deliver their backlogs one after another following downtime, and
 /// shouldn't count as flapping.
-pub(super) fn over_before(open: &Open, evaluation: &Evaluation) -> Option<Timestamp> {
-    let is_quiet = !open.is_alerting() && !open.flaps && open.widest_down.is_none();
+pub(super) fn recovery_before_opening(open: &OpenIncident, evaluation: &Evaluation) -> Option<Timestamp> {
+    let is_low_priority = !open.is_alerting() && !open.is_flapping && open.max_down_scope.is_none();
     let ended_at = last_recovery(open, evaluation);
-    ended_at.filter(|at| is_quiet && *at > open.started_at && open.opened_at - *at > LATE_MS)
+    ended_at.filter(|at| is_low_priority && *at > open.started_at && open.opened_at - *at > LATE_RESULT_THRESHOLD)
 }
 
 /// Returns when the last of the failed or slow regions recovered.
-fn last_recovery(open: &Open, evaluation: &Evaluation) -> Option<Timestamp> {
+fn last_recovery(open: &OpenIncident, evaluation: &Evaluation) -> Option<Timestamp> {
     let failing: BTreeSet<&str> = failing_regions(&open.regions).map(|(name, _)| name).collect();
-    let recovered = evaluation.of(RegionState::Up).filter(|now| failing.contains(&*now.region));
+    let recovered = evaluation.regions_in(RegionState::Up).filter(|view| failing.contains(&*view.region));
     recovered.filter_map(|region| region.since).max()
 }
 
 /// Closes the incident of the monitor called `name`, because the monitor was deleted, disabled or
 /// restored.
-pub fn end(
+pub fn close_unrecovered(
     name: &str,
     labels: &BTreeMap<String, String>,
-    open: &Open,
-    ending: Ending,
+    open: &OpenIncident,
+    ending: ClosureReason,
     now: Timestamp,
 ) -> Option<Change> {
-    let (end, words) = (End::Unrecovered(ending), sentence::stopped(name, ending));
-    resolve(open, labels, (end, None), words, now)
+    let (end, text) = (ResolutionOutcome::Unrecovered(ending), sentence::stopped_summary(name, ending));
+    resolve(open, labels, (end, None), text, now)
 }
 
 /// Resolves an incident. `text` contains the summary and the reason.
 pub(super) fn resolve(
-    open: &Open,
+    open: &OpenIncident,
     labels: &BTreeMap<String, String>,
-    (end, details): (End, Option<Details>),
-    words: (String, &str),
+    (end, details): (ResolutionOutcome, Option<Details>),
+    text: (String, &str),
     now: Timestamp,
 ) -> Option<Change> {
-    let closing = Closing { details: details.map(Box::new), ..closing(open, labels, words) };
-    follow(Some(open), Condition::Over(end, closing), now)
+    let resolution = Resolution { details: details.map(Box::new), ..build_resolution(open, labels, text) };
+    reconcile(Some(open), Condition::Resolved(end, resolution), now)
 }
 
-fn closing(
-    open: &Open,
+fn build_resolution(
+    open: &OpenIncident,
     labels: &BTreeMap<String, String>,
-    (summary, why): (String, &str),
-) -> Closing {
-    let severity = with_cause(open.worst(), open.cause.as_deref(), labels);
-    Closing { severity, ..Closing::new(summary, why) }
+    (summary, reason): (String, &str),
+) -> Resolution {
+    let severity = severity_with_cause(open.worst_state(), open.cause.as_deref(), labels);
+    Resolution { severity, ..Resolution::for_warning(summary, reason) }
 }

@@ -1,136 +1,136 @@
 //! Builds the description of a monitor's failure, and decides which notification to request.
 
 use super::life_cycle::failing_regions;
-use super::severity::with_cause;
+use super::severity::severity_with_cause;
 use super::{
-    Details, Failure, Finding, Input, Intent, Notify, Open, OutagePhase, QuorumFailure, flap,
+    Details, Failure, Finding, Input, Intent, NotifyPolicy, OpenIncident, OutagePhase, QuorumFailure, flap,
     sentence, slow,
 };
 use crate::correlation::{Evaluation, RegionState, Scope, Verdict};
 use crate::notification::NoticeKind;
 use crate::time::{TimeDelta, Timestamp};
-use crate::time_text::elapsed;
+use crate::time_text::format_elapsed;
 
 /// Builds the failure that opens a new incident.
-pub(super) fn opened(input: &Input, finding: Finding, now: Timestamp) -> Failure {
+pub(super) fn initial_failure(input: &Input, finding: Finding, now: Timestamp) -> Failure {
     let evaluation = &input.evaluation;
-    let quiet = finding != Finding::Down;
-    let due_at = now + input.group_wait_ms;
-    let intent = Some(Intent { kind: NoticeKind::Opened, due_at, quiet });
-    let began = match finding {
+    let is_low_priority = finding != Finding::Down;
+    let due_at = now + input.group_wait;
+    let intent = Some(Intent { kind: NoticeKind::Opened, due_at, is_low_priority });
+    let started_at = match finding {
         Finding::Down | Finding::Degraded => evaluation.since,
         Finding::Local | Finding::Unconfirmed => {
-            evaluation.first_failing().or(slow::since(evaluation))
+            evaluation.first_down_at().or(slow::first_slow_at(evaluation))
         }
         Finding::NoData => input.unknown_since,
     };
-    failure((input, None), finding, began.unwrap_or(now), intent, "")
+    build_failure((input, None), finding, started_at.unwrap_or(now), intent, "")
 }
 
 /// Builds the failure that updates an open incident.
-pub(super) fn altered(input: &Input, open: &Open, finding: Finding, now: Timestamp) -> Failure {
+pub(super) fn updated_failure(input: &Input, open: &OpenIncident, finding: Finding, now: Timestamp) -> Failure {
     let evaluation = &input.evaluation;
-    let returns = returns(open, evaluation);
+    let reached_quorum = reaches_quorum(open, evaluation);
     // Compare failing regions rather than scopes, because a region that only lost its data isn't
     // failing.
-    let grew =
+    let more_regions_failing =
         failing_regions(&evaluation.regions).count() > failing_regions(&open.regions).count();
-    let everywhere = evaluation.scope == Some(Scope::Global) && grew;
-    let (is_new_rate, is_total) =
-        (!open.is_rate() && evaluation.is_rate(), open.is_rate() && !evaluation.is_rate());
-    let is_scattered = evaluation.is_rate() || evaluation.is_in_doubt;
-    let flaps = || input.flap.flaps(&input.turns, flap::Turn { at: now, is_outage: true });
-    let later = now + input.group_wait_ms;
-    let ask = |kind, due_at| Some(Intent { kind, due_at, quiet: finding != Finding::Down });
-    let is_worse = finding > Finding::stored(open.verdict, open.scope);
+    let became_global = evaluation.scope == Some(Scope::Global) && more_regions_failing;
+    let (is_new_rate, became_full_outage) =
+        (!open.is_failure_rate() && evaluation.is_failure_rate(), open.is_failure_rate() && !evaluation.is_failure_rate());
+    let is_intermittent = evaluation.is_failure_rate() || evaluation.is_recovery_uncertain;
+    let is_flapping = || input.flap.is_flapping(&input.transitions, flap::Transition { at: now, is_outage: true });
+    let after_group_wait = now + input.group_wait;
+    let intent_for = |kind, due_at| Some(Intent { kind, due_at, is_low_priority: finding != Finding::Down });
+    let is_worse = finding > Finding::from_stored(open.verdict, open.scope);
 
-    let (intent, why_silent) = match open.phase {
+    let (intent, skip_reason) = match open.phase {
         _ if finding != Finding::Down => {
             // Don't notify about a warning left over from an outage, because it gets its own
             // incident.
             let is_new = is_new_rate || (is_worse && (finding.is_outage() || !open.is_outage()));
-            let is_news = is_new && !open.is_announced();
-            (ask(NoticeKind::Opened, later).filter(|_| is_news), "it did not get worse")
+            let should_notify = is_new && !open.is_announced();
+            (intent_for(NoticeKind::Opened, after_group_wait).filter(|_| should_notify), "it did not get worse")
         }
-        OutagePhase::None => (ask(NoticeKind::Opened, later), ""),
+        OutagePhase::None => (intent_for(NoticeKind::Opened, after_group_wait), ""),
         OutagePhase::Suppressed | OutagePhase::Due => {
             (None, "the notification that waits will include it")
         }
-        _ if !is_total && (is_scattered || !(returns || everywhere)) => {
+        _ if !became_full_outage && (is_intermittent || !(reached_quorum || became_global)) => {
             (None, "it did not get worse")
         }
-        _ if returns && flaps() => {
+        _ if reached_quorum && is_flapping() => {
             (None, "it fails and recovers too often to notify people each time")
         }
         // After reaching the quorum again, wait so that one notification also covers the regions
         // that fail moments later.
-        _ => (ask(NoticeKind::Widened, if returns { later } else { now }), ""),
+        _ => (intent_for(NoticeKind::Widened, if reached_quorum { after_group_wait } else { now }), ""),
     };
 
     // Report the outage as starting when the quorum was reached, rather than when the first region
     // failed.
-    let degrades = finding == Finding::Degraded && intent.is_some() && !open.stays_warning;
-    let begins = degrades || (returns && open.phase == OutagePhase::None);
-    let began = evaluation.since.filter(|_| begins);
-    let since = began.unwrap_or(open.started_at);
-    let mut failure = failure((input, Some(open)), finding, since, intent, why_silent);
+    let became_degraded = finding == Finding::Degraded && intent.is_some() && !open.stays_warning;
+    let resets_start = became_degraded || (reached_quorum && open.phase == OutagePhase::None);
+    let new_start = evaluation.since.filter(|_| resets_start);
+    let started_at = new_start.unwrap_or(open.started_at);
+    let mut failure = build_failure((input, Some(open)), finding, started_at, intent, skip_reason);
 
-    let is_relapse = intent.is_some() && (returns || is_total || is_new_rate);
+    let is_relapse = intent.is_some() && (reached_quorum || became_full_outage || is_new_rate);
     failure.details.relapses = open.details.relapses + u32::from(is_relapse);
-    if let Some(before) =
-        began.map(|began| began - open.started_at).filter(|before| *before > TimeDelta::ZERO)
+    if let Some(time_below_quorum) =
+        new_start.map(|start| start - open.started_at).filter(|time_below_quorum| *time_below_quorum > TimeDelta::ZERO)
     {
-        let before = elapsed(before);
-        failure.reasons.push(format!("before that, it failed below its quorum for {before}"));
+        let duration = format_elapsed(time_below_quorum);
+        failure.reasons.push(format!("before that, it failed below its quorum for {duration}"));
     }
     failure
 }
 
 /// Returns `true` if an incident that was below the quorum has now reached it.
-pub(super) fn returns(open: &Open, evaluation: &Evaluation) -> bool {
+pub(super) fn reaches_quorum(open: &OpenIncident, evaluation: &Evaluation) -> bool {
     open.verdict != Verdict::Down && evaluation.verdict == Verdict::Down
 }
 
-fn failure(
-    (input, open): (&Input, Option<&Open>),
+fn build_failure(
+    (input, open): (&Input, Option<&OpenIncident>),
     finding: Finding,
-    since: Timestamp,
+    started_at: Timestamp,
     intent: Option<Intent>,
-    why_silent: &str,
+    skip_reason: &str,
 ) -> Failure {
     let evaluation = &input.evaluation;
     let (verdict, scope) = (evaluation.verdict, finding.scope(evaluation));
     let cause = match finding {
-        Finding::NoData => Finding::missing(evaluation),
-        _ => cause(open, evaluation),
+        Finding::NoData => Finding::no_data_cause(evaluation),
+        _ => choose_cause(open, evaluation),
     };
 
-    let before = open.and_then(|open| open.details.quorum.as_ref());
-    let is_rest =
-        !finding.is_outage() && !evaluation.is_rate() && open.is_some_and(Open::is_outage);
-    let quorum = (finding >= Finding::Degraded && !is_rest).then(|| QuorumFailure {
+    let previous = open.and_then(|open| open.details.quorum_failure.as_ref());
+    let is_residual_warning =
+        !finding.is_outage() && !evaluation.is_failure_rate() && open.is_some_and(OpenIncident::is_outage);
+    let quorum_failure = (finding >= Finding::Degraded && !is_residual_warning).then(|| QuorumFailure {
         regions: finding.failed_regions(&evaluation.regions),
-        seen: cause.as_deref().map(|cause| sentence::because(cause, &evaluation.regions)),
+        description: cause.as_deref().map(|cause| sentence::describe_cause(cause, &evaluation.regions)),
         rule: input.rule,
     });
-    let quorum = quorum.or_else(|| before.cloned());
+    let quorum_failure = quorum_failure.or_else(|| previous.cloned());
 
     Failure {
         verdict,
         scope,
-        severity: with_cause((verdict, scope), cause.as_deref(), &input.labels),
+        severity: severity_with_cause((verdict, scope), cause.as_deref(), &input.labels),
         cause,
-        summary: sentence::failure(&input.name, finding, evaluation),
-        since,
-        moves_start: true,
+        summary: sentence::failure_summary(&input.name, finding, evaluation),
+        started_at,
+        overrides_start: true,
         regions: evaluation.regions.clone(),
-        details: Details { percent: evaluation.percent, quorum, ..Details::default() },
-        notify: Notify::With(intent),
-        reasons: vec![evaluation.arithmetic(), paging(intent, finding, why_silent)],
+        details: Details { failure_percent: evaluation.failure_percent, quorum_failure, ..Details::default() },
+        notify: NotifyPolicy::Explicit(intent),
+        reasons: vec![evaluation.describe_votes(), describe_intent(intent, finding, skip_reason)],
     }
 }
 
-fn paging(intent: Option<Intent>, finding: Finding, why_silent: &str) -> String {
+fn describe_intent(intent: Option<Intent>, finding: Finding, skip_reason: &str) -> String {
     match (intent, finding) {
         (Some(_), Finding::Local) => {
             "below the quorum, only routes with the scope `local` are notified".to_owned()
@@ -139,22 +139,22 @@ fn paging(intent: Option<Intent>, finding: Finding, why_silent: &str) -> String 
             "channels that do not know this yet are notified".to_owned()
         }
         (Some(Intent { kind, .. }), _) => format!("a notification is planned ({kind})"),
-        (None, _) => why_silent.to_owned(),
+        (None, _) => skip_reason.to_owned(),
     }
 }
 
 /// Returns the most common cause, keeping the incident's current cause in a tie. An outage never
 /// adopts the cause of a failure below the quorum.
-fn cause(open: Option<&Open>, evaluation: &Evaluation) -> Option<String> {
-    let before = open.and_then(|open| open.cause.clone());
+fn choose_cause(open: Option<&OpenIncident>, evaluation: &Evaluation) -> Option<String> {
+    let previous = open.and_then(|open| open.cause.clone());
     let votes = |cause: &Option<String>| {
-        evaluation.of(RegionState::Down).filter(|it| cause.is_some() && it.reason == *cause).count()
+        evaluation.regions_in(RegionState::Down).filter(|region| cause.is_some() && region.reason == *cause).count()
     };
-    let is_other = evaluation.verdict != Verdict::Degraded
+    let has_new_cause = evaluation.verdict != Verdict::Degraded
         && evaluation.verdict != Verdict::Up
-        && votes(&evaluation.cause) > votes(&before);
-    match !is_other && !evaluation.is_rate() && open.is_some_and(Open::is_outage) {
-        true => before,
-        false => evaluation.cause.clone().or(before.filter(|_| evaluation.down > 0)),
+        && votes(&evaluation.cause) > votes(&previous);
+    match !has_new_cause && !evaluation.is_failure_rate() && open.is_some_and(OpenIncident::is_outage) {
+        true => previous,
+        false => evaluation.cause.clone().or(previous.filter(|_| evaluation.down > 0)),
     }
 }

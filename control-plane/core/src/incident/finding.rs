@@ -1,7 +1,7 @@
 //! Classifies a monitor's problem, and decides when missing data warrants an incident.
 
 use crate::correlation::{
-    Evaluation, RegionState, RegionView, Scope, TOKEN_SERVER, TOO_FEW_REGIONS, Verdict,
+    Evaluation, RegionState, RegionView, Scope, TOKEN_SERVER_REASON, TOO_FEW_REGIONS, Verdict,
 };
 use crate::recovery::FailedRegion;
 use crate::time::{TimeDelta, Timestamp};
@@ -10,12 +10,12 @@ use std::collections::BTreeMap;
 
 /// How long to wait before notifying users of a failure that only misses the quorum because some
 /// regions have no data.
-pub const UNCONFIRMED_AFTER_MS: TimeDelta = TimeDelta::from_mins(2);
+pub const UNCONFIRMED_AFTER: TimeDelta = TimeDelta::from_mins(2);
 /// How long a monitor may have no data before users are notified.
-pub const NO_DATA_AFTER_MS: TimeDelta = TimeDelta::from_mins(5);
+pub const NO_DATA_AFTER: TimeDelta = TimeDelta::from_mins(5);
 /// How long a monitor's token server may fail before users are notified. This is short, because the
 /// server's other clients are affected too.
-const NO_TOKEN_AFTER_MS: TimeDelta = TimeDelta::from_secs(15);
+const NO_TOKEN_AFTER: TimeDelta = TimeDelta::from_secs(15);
 
 /// The kind of problem behind a monitor's incident, ordered from least to most severe.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
@@ -44,27 +44,27 @@ words!(
 impl Finding {
     /// Classifies `evaluation` at `now`. `unknown_since` is when the verdict became unknown while
     /// results were expected.
-    pub(super) fn of(
+    pub(super) fn from_evaluation(
         evaluation: &Evaluation,
         unknown_since: Option<Timestamp>,
         now: Timestamp,
     ) -> Option<Self> {
-        let lasts = |ms| unknown_since.is_some_and(|since| now - since >= ms);
+        let has_lasted = |duration_ms| unknown_since.is_some_and(|since| now - since >= duration_ms);
         match (evaluation.verdict, evaluation.down) {
             (Verdict::Down, _) => Some(Self::Down),
             (Verdict::Degraded, _) => Some(Self::Degraded),
             (Verdict::Up, 0) => None,
             (Verdict::Up, _) => Some(Self::Local),
-            (Verdict::Unknown, 0) if Self::missing(evaluation).as_deref() == Some(TOKEN_SERVER) => {
-                lasts(NO_TOKEN_AFTER_MS).then_some(Self::NoData)
+            (Verdict::Unknown, 0) if Self::no_data_cause(evaluation).as_deref() == Some(TOKEN_SERVER_REASON) => {
+                has_lasted(NO_TOKEN_AFTER).then_some(Self::NoData)
             }
-            (Verdict::Unknown, 0) => lasts(NO_DATA_AFTER_MS).then_some(Self::NoData),
-            (Verdict::Unknown, _) => lasts(UNCONFIRMED_AFTER_MS).then_some(Self::Unconfirmed),
+            (Verdict::Unknown, 0) => has_lasted(NO_DATA_AFTER).then_some(Self::NoData),
+            (Verdict::Unknown, _) => has_lasted(UNCONFIRMED_AFTER).then_some(Self::Unconfirmed),
         }
     }
 
     /// Derives the finding from a stored incident's verdict and scope.
-    pub fn stored(verdict: Verdict, scope: Scope) -> Self {
+    pub fn from_stored(verdict: Verdict, scope: Scope) -> Self {
         match (verdict, scope) {
             (Verdict::Down, _) => Self::Down,
             (Verdict::Degraded, _) => Self::Degraded,
@@ -82,7 +82,7 @@ impl Finding {
 
     /// Returns the regions whose successful checks can prove a recovery from this finding.
     pub(super) fn failed_regions(self, regions: &[RegionView]) -> Vec<FailedRegion> {
-        FailedRegion::among(regions, self.failed_states())
+        FailedRegion::filter_by_state(regions, self.failed_states())
     }
 
     pub(super) fn failed_states(self) -> &'static [RegionState] {
@@ -105,14 +105,14 @@ impl Finding {
     }
 
     /// Returns the most common reason among the regions without data.
-    pub(super) fn missing(evaluation: &Evaluation) -> Option<String> {
+    pub(super) fn no_data_cause(evaluation: &Evaluation) -> Option<String> {
         let mut votes: BTreeMap<&str, u32> = BTreeMap::new();
-        let silent = evaluation.of(RegionState::Unknown);
-        for reason in silent.filter_map(|region| region.reason.as_deref()) {
+        let without_data = evaluation.regions_in(RegionState::Unknown);
+        for reason in without_data.filter_map(|region| region.reason.as_deref()) {
             *votes.entry(reason).or_default() += 1;
         }
-        let most = votes.into_iter().max_by_key(|(word, votes)| (*votes, std::cmp::Reverse(*word)));
-        let too_few = (1..evaluation.needed).contains(&evaluation.seats).then_some(TOO_FEW_REGIONS);
-        most.map(|(word, _)| word).or(too_few).map(str::to_owned)
+        let most_common = votes.into_iter().max_by_key(|(reason, votes)| (*votes, std::cmp::Reverse(*reason)));
+        let too_few = (1..evaluation.quorum).contains(&evaluation.voting_regions).then_some(TOO_FEW_REGIONS);
+        most_common.map(|(reason, _)| reason).or(too_few).map(str::to_owned)
     }
 }

@@ -18,11 +18,11 @@ use hyperverge_protocol::monitor::Flap;
 use serde::{Deserialize, Serialize};
 
 /// Maximum number of transitions stored, which also caps the limit that a policy can set.
-pub const TURNS: usize = 32;
+pub const MAX_TRANSITIONS: usize = 32;
 
 /// A point at which an incident opened, resolved or reached the quorum again.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize)]
-pub struct Turn {
+pub struct Transition {
     pub at: Timestamp,
     /// Whether the quorum was reached, so that a notification was sent or scheduled.
     #[serde(rename = "loud")]
@@ -31,44 +31,46 @@ pub struct Turn {
 
 /// The flap detection settings from a monitor's policy.
 #[derive(Debug, Clone, Copy, Default, PartialEq, Eq, Serialize, Deserialize)]
-pub struct Rule {
+pub struct FlapRule {
     /// Number of transitions within the window that counts as flapping, or 0 to disable detection.
     pub changes: u32,
-    pub within_ms: TimeDelta,
-    pub settle_ms: TimeDelta,
+    #[serde(rename = "within_ms")]
+pub window: TimeDelta,
+    #[serde(rename = "settle_ms")]
+pub settle: TimeDelta,
 }
 
-impl Rule {
-    pub fn of(flap: &Flap) -> Self {
-        let ms = TimeDelta::from_std;
-        Self { changes: flap.changes, within_ms: ms(flap.within.0), settle_ms: ms(flap.settle.0) }
+impl FlapRule {
+    pub fn from_policy(flap: &Flap) -> Self {
+        let to_millis = TimeDelta::from_std;
+        Self { changes: flap.changes, window: to_millis(flap.within.0), settle: to_millis(flap.settle.0) }
     }
 
     /// Returns `true` if adding `next` to `transitions` reaches the flapping limit.
-    pub fn flaps(self, turns: &[Turn], next: Turn) -> bool {
-        self.changes > 0 && self.counted(turns, next) + 1 >= self.changes as usize
+    pub fn is_flapping(self, transitions: &[Transition], next: Transition) -> bool {
+        self.changes > 0 && self.count_in_window(transitions, next) + 1 >= self.changes as usize
     }
 
     /// Counts the transitions of the same kind as `next` in the window that precedes it.
-    pub fn counted(self, turns: &[Turn], next: Turn) -> usize {
-        let counts = |turn: &&Turn| {
-            turn.is_outage == next.is_outage
-                && (TimeDelta::ZERO..=self.within_ms).contains(&(next.at - turn.at))
+    pub fn count_in_window(self, transitions: &[Transition], next: Transition) -> usize {
+        let is_relevant = |transition: &&Transition| {
+            transition.is_outage == next.is_outage
+                && (TimeDelta::ZERO..=self.window).contains(&(next.at - transition.at))
         };
-        turns.iter().filter(counts).count()
+        transitions.iter().filter(is_relevant).count()
     }
 }
 
 /// Clears `is_outage` on the transitions at or after `since`, because nobody was notified of them.
-pub fn unheard(turns: &[Turn], since: Timestamp) -> Vec<Turn> {
-    let heard = |turn: &Turn| Turn { is_outage: turn.is_outage && turn.at < since, ..*turn };
-    turns.iter().map(heard).collect()
+pub fn mark_unnotified(transitions: &[Transition], since: Timestamp) -> Vec<Transition> {
+    let downgrade = |transition: &Transition| Transition { is_outage: transition.is_outage && transition.at < since, ..*transition };
+    transitions.iter().map(downgrade).collect()
 }
 
 /// Appends a transition, dropping the oldest if the list is full.
-pub fn turned(turns: &[Turn], next: Turn) -> Vec<Turn> {
-    let kept = turns.len().saturating_sub(TURNS - 1);
-    turns[kept..].iter().copied().chain([next]).collect()
+pub fn append_transition(transitions: &[Transition], next: Transition) -> Vec<Transition> {
+    let first_kept = transitions.len().saturating_sub(MAX_TRANSITIONS - 1);
+    transitions[first_kept..].iter().copied().chain([next]).collect()
 }
 
 #[cfg(test)]
@@ -76,40 +78,40 @@ mod tests {
     use super::*;
     use crate::time::units::{ms, ts};
 
-    fn turns(at: &[Timestamp]) -> Vec<Turn> {
-        at.iter().map(|at| Turn { at: *at, is_outage: true }).collect()
+    fn transitions_at(times: &[Timestamp]) -> Vec<Transition> {
+        times.iter().map(|at| Transition { at: *at, is_outage: true }).collect()
     }
 
     #[test]
-    fn the_fourth_turn_within_the_window_is_flapping() {
-        let rule = Rule { changes: 4, within_ms: ms(1_000), settle_ms: ms(0) };
-        let flaps =
-            |at: &[Timestamp], now| rule.flaps(&turns(at), Turn { at: now, is_outage: true });
-        assert!(!flaps(&[ts(100), ts(200)], ts(300)));
-        assert!(flaps(&[ts(100), ts(200), ts(300)], ts(400)));
-        assert!(flaps(&[ts(100), ts(200), ts(300)], ts(1_100)));
-        assert!(!flaps(&[ts(100), ts(200), ts(300)], ts(1_101)));
-        let never = Rule { changes: 0, ..rule };
-        assert!(!never.flaps(&turns(&[ts(1); 30]), Turn { at: ts(2), is_outage: true }));
+    fn fourth_transition_in_window_is_flapping() {
+        let rule = FlapRule { changes: 4, window: ms(1_000), settle: ms(0) };
+        let is_flapping =
+            |times: &[Timestamp], now| rule.is_flapping(&transitions_at(times), Transition { at: now, is_outage: true });
+        assert!(!is_flapping(&[ts(100), ts(200)], ts(300)));
+        assert!(is_flapping(&[ts(100), ts(200), ts(300)], ts(400)));
+        assert!(is_flapping(&[ts(100), ts(200), ts(300)], ts(1_100)));
+        assert!(!is_flapping(&[ts(100), ts(200), ts(300)], ts(1_101)));
+        let disabled = FlapRule { changes: 0, ..rule };
+        assert!(!disabled.is_flapping(&transitions_at(&[ts(1); 30]), Transition { at: ts(2), is_outage: true }));
     }
 
     #[test]
-    fn what_nobody_was_paged_for_makes_no_page_flap() {
-        let rule = Rule { changes: 4, within_ms: ms(1_000), settle_ms: ms(0) };
-        let mut turns = turns(&[ts(100), ts(200), ts(300)]);
-        turns[0].is_outage = false;
-        assert!(!rule.flaps(&turns, Turn { at: ts(400), is_outage: true }));
+    fn warnings_and_outages_are_counted_separately() {
+        let rule = FlapRule { changes: 4, window: ms(1_000), settle: ms(0) };
+        let mut transitions = transitions_at(&[ts(100), ts(200), ts(300)]);
+        transitions[0].is_outage = false;
+        assert!(!rule.is_flapping(&transitions, Transition { at: ts(400), is_outage: true }));
         assert!(
-            !rule.flaps(&turns, Turn { at: ts(400), is_outage: false }),
+            !rule.is_flapping(&transitions, Transition { at: ts(400), is_outage: false }),
             "a warning, then an outage"
         );
-        assert!(rule.flaps(&unheard(&turns, ts(0)), Turn { at: ts(400), is_outage: false }));
+        assert!(rule.is_flapping(&mark_unnotified(&transitions, ts(0)), Transition { at: ts(400), is_outage: false }));
     }
 
     #[test]
-    fn only_the_newest_turns_are_remembered() {
-        let all =
-            (0..100).fold(Vec::new(), |all, at| turned(&all, Turn { at: ts(at), is_outage: true }));
-        assert_eq!(all, turns(&(68..100).map(ts).collect::<Vec<_>>()));
+    fn keeps_only_latest_transitions() {
+        let transitions =
+            (0..100).fold(Vec::new(), |transitions, at| append_transition(&transitions, Transition { at: ts(at), is_outage: true }));
+        assert_eq!(transitions, transitions_at(&(68..100).map(ts).collect::<Vec<_>>()));
     }
 }

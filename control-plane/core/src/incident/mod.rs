@@ -59,20 +59,20 @@ use hyperverge_protocol::monitor::MonitorSpec;
 use serde::{Deserialize, Serialize};
 use std::collections::{BTreeMap, BTreeSet};
 
-pub use crate::recovery::Ending;
+pub use crate::recovery::ClosureReason;
 pub use announcement::{Announcement, OutagePhase};
-pub use condition::{Closing, Condition, Failure, Notify};
-pub use correction::{CorrectedSpan, corrected};
-pub use details::{Details, FailureRule, QuorumFailure, RecoveryWords};
-pub use ending::{end, recovered_at};
-pub use finding::{Finding, NO_DATA_AFTER_MS, UNCONFIRMED_AFTER_MS};
-pub use late::{Delay, FoundOutage, ended_late, found_late, opened_late};
+pub use condition::{Resolution, Condition, Failure, NotifyPolicy};
+pub use correction::{CorrectedSpan, correct_span};
+pub use details::{Details, FailureRule, QuorumFailure, RecoveryText};
+pub use ending::{close_unrecovered, recovered_at};
+pub use finding::{Finding, NO_DATA_AFTER, UNCONFIRMED_AFTER};
+pub use late::{DetectionDelay, MissedOutage, resolve_retroactively, backfill_incident, open_retroactively};
 pub use latency::LatencySubject;
-pub use life_cycle::{Change, follow};
-pub use open::Open;
-pub use outage::{Track, recheck_ms};
+pub use life_cycle::{Change, reconcile};
+pub use open::OpenIncident;
+pub use outage::{Track, recovery_window};
 pub use plan::plan;
-pub(crate) use severity::with_cause;
+pub(crate) use severity::severity_with_cause;
 pub use severity::{SEVERITY_LABEL, severity};
 pub use stored::Incident;
 
@@ -135,19 +135,22 @@ words!(
 pub struct Input {
     /// The monitor's name.
     pub name: String,
-    pub open: Option<Open>,
+    #[serde(rename = "open")]
+pub open_incident: Option<OpenIncident>,
     pub evaluation: Evaluation,
     /// How long the opening notification waits to be grouped with related incidents.
-    pub group_wait_ms: TimeDelta,
+    #[serde(rename = "group_wait_ms")]
+pub group_wait: TimeDelta,
     /// The monitor's labels. The `severity` label caps the incident's severity.
     #[serde(default)]
     pub labels: BTreeMap<String, String>,
     #[serde(default)]
-    pub flap: flap::Rule,
+    pub flap: flap::FlapRule,
     /// Recent times at which the monitor's incidents opened, resolved or reached the quorum again,
     /// oldest first.
     #[serde(default)]
-    pub turns: Vec<flap::Turn>,
+    #[serde(rename = "turns")]
+pub transitions: Vec<flap::Transition>,
     /// The earliest time at which the incident may resolve, if the monitor is flapping.
     #[serde(default)]
     #[serde(rename = "hold_until")]
@@ -155,7 +158,8 @@ pub struct Input {
     /// The user who asked to skip the settling period. This only has an effect if the monitor has
     /// recovered.
     #[serde(default, skip_serializing_if = "Option::is_none")]
-    pub wait_ended_by: Option<String>,
+    #[serde(rename = "wait_ended_by")]
+pub settle_skipped_by: Option<String>,
     /// When the verdict became unknown, counting only time in which results were expected.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub unknown_since: Option<Timestamp>,
@@ -164,44 +168,48 @@ pub struct Input {
     pub recovered_at: Option<Timestamp>,
     /// The monitor's [`recovery_window_ms`]. Absent from evidence stored by older versions.
     #[serde(default, skip_serializing_if = "Option::is_none")]
-    pub recheck_ms: Option<TimeDelta>,
+    #[serde(rename = "recheck_ms")]
+pub recovery_window: Option<TimeDelta>,
     /// The monitor's `notify_after` delay, if configured.
     #[serde(default, skip_serializing_if = "Option::is_none")]
-    pub notify_after_ms: Option<TimeDelta>,
+    #[serde(rename = "notify_after_ms")]
+pub notify_after: Option<TimeDelta>,
     /// Whether failure rate detection is disabled (`failure_rate: false`).
     #[serde(default, skip_serializing_if = "std::ops::Not::not")]
-    pub is_rate_off: bool,
+    #[serde(rename = "is_rate_off")]
+pub failure_rate_disabled: bool,
     /// The monitor's current failure thresholds. Absent from evidence stored by older versions.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub rule: Option<FailureRule>,
     /// The regions whose agents are all revoked.
     #[serde(default, skip_serializing_if = "BTreeSet::is_empty")]
-    pub revoked: BTreeSet<String>,
+    #[serde(rename = "revoked")]
+pub revoked_regions: BTreeSet<String>,
 }
 
 impl Input {
     /// Creates the input for a monitor with no open incident and no history.
-    pub fn new(spec: &MonitorSpec, evaluation: Evaluation, group_wait_ms: TimeDelta) -> Self {
+    pub fn new(spec: &MonitorSpec, evaluation: Evaluation, group_wait: TimeDelta) -> Self {
         let policy = &spec.policy;
-        let rate_percent = policy.failure_rate.0.map(|shares| u32::from(shares.degraded.0));
+        let rate_percent = policy.failure_rate.0.map(|thresholds| u32::from(thresholds.degraded.0));
         Self {
             name: spec.name.clone(),
-            open: None,
+            open_incident: None,
             evaluation,
-            group_wait_ms,
+            group_wait,
             labels: spec.labels.clone(),
-            flap: flap::Rule::of(&policy.flap),
-            turns: Vec::new(),
+            flap: flap::FlapRule::from_policy(&policy.flap),
+            transitions: Vec::new(),
             settle_until: None,
-            wait_ended_by: None,
+            settle_skipped_by: None,
             unknown_since: None,
             recovered_at: None,
-            recheck_ms: Some(recheck_ms(spec)),
-            notify_after_ms: Some(TimeDelta::from_millis(policy.notify_after_ms()))
+            recovery_window: Some(recovery_window(spec)),
+            notify_after: Some(TimeDelta::from_millis(policy.notify_after_ms()))
                 .filter(|ms| ms.is_positive()),
-            is_rate_off: rate_percent.is_none(),
+            failure_rate_disabled: rate_percent.is_none(),
             rule: Some(FailureRule { quorum: policy.quorum, rate_percent }),
-            revoked: BTreeSet::new(),
+            revoked_regions: BTreeSet::new(),
         }
     }
 }
@@ -213,7 +221,7 @@ pub struct Plan {
     /// The new value of [`Input::settle_until`]. The monitor must be evaluated again at that time.
     pub settle_until: Option<Timestamp>,
     /// The new value of [`Input::transitions`].
-    pub turns: Vec<flap::Turn>,
+    pub transitions: Vec<flap::Transition>,
 }
 
 /// A request to decide, at `due_at`, whether to send a notification.
@@ -223,5 +231,6 @@ pub struct Intent {
     pub due_at: Timestamp,
     /// Whether the notification is low priority, because fewer regions than the quorum are down.
     #[serde(default)]
-    pub quiet: bool,
+    #[serde(rename = "quiet")]
+pub is_low_priority: bool,
 }

@@ -1,38 +1,38 @@
 //! Recovers structured details from incident summaries written by version 0.3.0 or earlier. No
 //! other code parses summaries.
 
-use super::{Delay, Finding, Incident, QuorumFailure, RecoveryWords, Track};
+use super::{DetectionDelay, Finding, Incident, QuorumFailure, RecoveryText, Track};
 use crate::correlation::FAILURE_RATE;
-use crate::recovery::{EndFacts, EndKind, Ending, FailedRegion};
+use crate::recovery::{StoredResolution, EndKind, ClosureReason, FailedRegion};
 use crate::subject::SubjectKind;
 
 // Released wording. Don't update these patterns when you reword a summary.
 const UP_AGAIN: &str = " is up again after ";
 const UNSEEN: &str = " is no longer seen failing after ";
 const FOUND_LATE: &str = "This comes late";
-const DELAYS: [(&str, Delay); 3] = [
-    ("HyperVerge was not running when the outage happened", Delay::Absence),
-    ("the agents could not deliver their results earlier", Delay::Connection),
-    ("the outage was over before enough results had arrived", Delay::Overtaken),
+const DELAYS: [(&str, DetectionDelay); 3] = [
+    ("HyperVerge was not running when the outage happened", DetectionDelay::ControlPlaneDown),
+    ("the agents could not deliver their results earlier", DetectionDelay::AgentsDisconnected),
+    ("the outage was over before enough results had arrived", DetectionDelay::RecoveredFirst),
 ];
 
 /// The phrases that older versions used for incidents that ended without a recovery.
-const ENDINGS: [(&str, Ending); 15] = [
-    (" was deleted", Ending::Deleted),
-    (" was disabled while ", Ending::Disabled),
-    (" now names other regions ", Ending::Rescoped),
-    (" was restored from a backup ", Ending::Restored),
-    (" failed only for distrusted agents", Ending::Distrusted),
-    (": its rule for the failure rate was turned off", Ending::RuleOff),
-    (" of its certificate is switched off", Ending::RuleOff),
-    (": its checks no longer use a certificate", Ending::Changed),
-    (", and was then removed", Ending::Deleted),
-    (", and has no agent left", Ending::Deleted),
-    (" has its alerts turned off", Ending::RuleOff),
-    (" has no monitor that is checked", Ending::Unobserved),
-    (" is not reported any more, ", Ending::RuleOff),
-    (" that it counts as usual", Ending::Usual),
-    (" cannot be followed any more", Ending::Unobserved),
+const LEGACY_ENDING_PHRASES: [(&str, ClosureReason); 15] = [
+    (" was deleted", ClosureReason::Deleted),
+    (" was disabled while ", ClosureReason::Disabled),
+    (" now names other regions ", ClosureReason::RegionsRemoved),
+    (" was restored from a backup ", ClosureReason::BackupRestored),
+    (" failed only for distrusted agents", ClosureReason::Distrusted),
+    (": its rule for the failure rate was turned off", ClosureReason::RuleDisabled),
+    (" of its certificate is switched off", ClosureReason::RuleDisabled),
+    (": its checks no longer use a certificate", ClosureReason::SubjectChanged),
+    (", and was then removed", ClosureReason::Deleted),
+    (", and has no agent left", ClosureReason::Deleted),
+    (" has its alerts turned off", ClosureReason::RuleDisabled),
+    (" has no monitor that is checked", ClosureReason::Unobserved),
+    (" is not reported any more, ", ClosureReason::RuleDisabled),
+    (" that it counts as usual", ClosureReason::NewBaseline),
+    (" cannot be followed any more", ClosureReason::Unobserved),
 ];
 
 impl Incident {
@@ -41,10 +41,10 @@ impl Incident {
     /// The resolution details are handled separately, because during an upgrade an older version
     /// can resolve an incident that a newer version opened.
     #[must_use]
-    pub fn with_old_details(mut self) -> Self {
+    pub fn with_legacy_details(mut self) -> Self {
         if self.details.is_empty() {
-            self.details.percent = percent(&self);
-            self.details.quorum = quorum(&self);
+            self.details.failure_percent = parse_failure_percent(&self);
+            self.details.quorum_failure = infer_quorum_failure(&self);
             if self.subject_kind == SubjectKind::Objective {
                 self.details.stage = self.severity as i64;
             }
@@ -55,52 +55,52 @@ impl Incident {
             }
         }
         if self.resolved_at.is_some() && self.details.end.is_none() {
-            self.details.end = Some(end(&self.summary));
+            self.details.end = Some(parse_end(&self.summary));
             self.details.delay = delay(&self.summary);
-            self.details.recovery = recovery(&self.summary);
+            self.details.recovery = parse_recovery(&self.summary);
         }
         self
     }
 }
 
 /// Infers how an incident ended from its summary.
-pub fn end(summary: &str) -> EndFacts {
+pub fn parse_end(summary: &str) -> StoredResolution {
     // Only search the first clause, because the rest may quote the target's response.
-    let own = summary.split("; ").next().and_then(|it| it.split(". ").next()).unwrap_or(summary);
-    let reason = ENDINGS.into_iter().find(|(words, _)| own.contains(words)).map(|(_, it)| it);
-    EndFacts { kind: reason.map_or(EndKind::Recovered, Ending::kind), reason }
+    let first_clause = summary.split("; ").next().and_then(|text| text.split(". ").next()).unwrap_or(summary);
+    let reason = LEGACY_ENDING_PHRASES.into_iter().find(|(phrase, _)| first_clause.contains(phrase)).map(|(_, ending)| ending);
+    StoredResolution { kind: reason.map_or(EndKind::Recovered, ClosureReason::kind), reason }
 }
 
-fn delay(summary: &str) -> Option<Delay> {
+fn delay(summary: &str) -> Option<DetectionDelay> {
     DELAYS
         .into_iter()
         .find(|(reason, _)| summary.ends_with(&format!("{FOUND_LATE}, because {reason}")))
         .map(|(_, delay)| delay)
 }
 
-fn recovery(summary: &str) -> Option<RecoveryWords> {
+fn parse_recovery(summary: &str) -> Option<RecoveryText> {
     let (_, rest) = summary.split_once(UP_AGAIN).or_else(|| summary.split_once(UNSEEN))?;
     let rest = rest.split(&format!(". {FOUND_LATE}")).next().unwrap_or(rest);
     let (duration, rest) = rest.split_at(rest.find([';', '.']).unwrap_or(rest.len()));
-    let unseen = duration.split_once(": ").map(|(_, regions)| regions.to_owned());
-    Some(RecoveryWords { unseen, rest: rest.to_owned(), was_inverted: false })
+    let no_data_note = duration.split_once(": ").map(|(_, regions)| regions.to_owned());
+    Some(RecoveryText { no_data_note, suffix: rest.to_owned(), was_inverted: false })
 }
 
 /// Reconstructs the failure for a monitor's open incident, if it has reached the quorum.
-fn quorum(incident: &Incident) -> Option<QuorumFailure> {
-    let finding = Finding::stored(incident.verdict, incident.scope);
+fn infer_quorum_failure(incident: &Incident) -> Option<QuorumFailure> {
+    let finding = Finding::from_stored(incident.verdict, incident.scope);
     let is_open = incident.resolved_at.is_none() && incident.monitor_id().is_some();
-    let failed = incident.regions.iter().filter_map(|it| {
+    let failed = incident.regions.iter().filter_map(|region| {
         let state =
-            it.state.parse().ok().filter(|state| finding.failed_states().contains(state))?;
-        Some(FailedRegion { region: it.region.clone(), state })
+            region.state.parse().ok().filter(|state| finding.failed_states().contains(state))?;
+        Some(FailedRegion { region: region.region.clone(), state })
     });
     (is_open && incident.track != Track::Certificate && finding >= Finding::Degraded)
-        .then(|| QuorumFailure { regions: failed.collect(), seen: incident.seen(), rule: None })
+        .then(|| QuorumFailure { regions: failed.collect(), description: incident.describe_cause(), rule: None })
 }
 
 /// Parses the percentage at the start of a failure rate message.
-fn percent(incident: &Incident) -> Option<u32> {
+fn parse_failure_percent(incident: &Incident) -> Option<u32> {
     let mut regions = incident.regions.iter();
     let region = regions.find(|region| region.reason.as_deref() == Some(FAILURE_RATE))?;
     region.message.as_deref()?.split(' ').next()?.parse().ok()
@@ -111,24 +111,24 @@ mod tests {
     use super::*;
 
     #[test]
-    fn end_is_read_from_our_words_and_not_from_those_of_a_target() {
+    fn parse_end_ignores_text_quoted_from_target() {
         for (summary, reason) in [
-            ("shop was deleted while its incident was open", Some(Ending::Deleted)),
-            ("the objective shop was deleted", Some(Ending::Deleted)),
-            ("shop was disabled while it was down, after 5s", Some(Ending::Disabled)),
+            ("shop was deleted while its incident was open", Some(ClosureReason::Deleted)),
+            ("the objective shop was deleted", Some(ClosureReason::Deleted)),
+            ("shop was disabled while it was down, after 5s", Some(ClosureReason::Disabled)),
             ("shop is up again after 5s; it was: the row was deleted", None),
             ("shop is up again after 5s. It still fails in eu: it was deleted", None),
         ] {
-            assert_eq!(end(summary).reason, reason, "{summary}");
+            assert_eq!(parse_end(summary).reason, reason, "{summary}");
         }
     }
 
     #[test]
-    fn recovery_keeps_what_follows_its_duration() {
+    fn parse_recovery_keeps_text_after_duration() {
         let late = "This comes late, because HyperVerge was not running when the outage happened";
         let summary = format!("a{UNSEEN}1m 5s: eu has no data; it was: answers 500. {late}");
-        assert_eq!(delay(&summary), Some(Delay::Absence));
-        let RecoveryWords { unseen, rest, .. } = recovery(&summary).unwrap();
-        assert_eq!((unseen.as_deref(), &*rest), (Some("eu has no data"), "; it was: answers 500"));
+        assert_eq!(delay(&summary), Some(DetectionDelay::ControlPlaneDown));
+        let RecoveryText { no_data_note, suffix, .. } = parse_recovery(&summary).unwrap();
+        assert_eq!((no_data_note.as_deref(), &*suffix), (Some("eu has no data"), "; it was: answers 500"));
     }
 }

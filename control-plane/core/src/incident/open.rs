@@ -7,7 +7,7 @@ use serde::{Deserialize, Serialize};
 
 /// The state of an open incident that is needed to plan changes to it.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
-pub struct Open {
+pub struct OpenIncident {
     pub verdict: Verdict,
     pub scope: Scope,
     pub cause: Option<String>,
@@ -22,21 +22,24 @@ pub struct Open {
     pub phase: OutagePhase,
     /// Whether the incident's resolution has previously been delayed because of flapping.
     #[serde(default)]
-    pub flaps: bool,
+    #[serde(rename = "flaps")]
+pub is_flapping: bool,
     /// The widest scope reached while the verdict was down, if it ever was.
-    pub widest_down: Option<Scope>,
+    #[serde(rename = "widest_down")]
+pub max_down_scope: Option<Scope>,
     /// Whether this incident must remain a warning, so that an outage opens a separate incident
     /// (see `outage.rs`).
     #[serde(default, rename = "is_noticed", skip_serializing_if = "std::ops::Not::not")]
     pub stays_warning: bool,
     /// Whether the monitor also has an earlier warning incident that is still open.
     #[serde(default, skip_serializing_if = "std::ops::Not::not")]
-    pub is_above_warning: bool,
+    #[serde(rename = "is_above_warning")]
+pub has_open_warning: bool,
     #[serde(default, skip_serializing_if = "Details::is_empty")]
     pub details: Details,
 }
 
-impl Open {
+impl OpenIncident {
     /// Creates a newly opened incident.
     pub fn new(
         verdict: Verdict,
@@ -53,16 +56,16 @@ impl Open {
             opened_at,
             changed_at: opened_at,
             phase: OutagePhase::None,
-            flaps: false,
-            widest_down: None,
+            is_flapping: false,
+            max_down_scope: None,
             stays_warning: false,
-            is_above_warning: false,
+            has_open_warning: false,
             details: Details::default(),
         }
     }
 
     /// Returns the incident as it will be stored once `change` has opened or updated it at `now`.
-    pub fn after(before: Option<&Self>, change: &Change, now: Timestamp) -> Self {
+    pub fn after_change(before: Option<&Self>, change: &Change, now: Timestamp) -> Self {
         let Change { verdict, scope, started_at, .. } = *change;
         let before = before.cloned().unwrap_or_else(|| Self::new(verdict, scope, started_at, now));
         let phase = if change.opens_outage() { OutagePhase::Due } else { OutagePhase::None };
@@ -75,17 +78,17 @@ impl Open {
             started_at,
             changed_at: now,
             phase: before.phase.max(phase),
-            flaps: change.flaps(before.flaps),
-            widest_down: before.widest_down.max((verdict == Verdict::Down).then_some(scope)),
+            is_flapping: change.is_flapping_after(before.is_flapping),
+            max_down_scope: before.max_down_scope.max((verdict == Verdict::Down).then_some(scope)),
             details: change.details().clone(),
             ..before
         }
     }
 
     /// Returns the verdict and scope to display once the incident is resolved.
-    pub(super) fn worst(&self) -> (Verdict, Scope) {
-        let widest_down = self.widest_down.filter(|_| self.is_outage());
-        widest_down.map_or((self.verdict, self.scope), |scope| (Verdict::Down, scope))
+    pub(super) fn worst_state(&self) -> (Verdict, Scope) {
+        let max_down_scope = self.max_down_scope.filter(|_| self.is_outage());
+        max_down_scope.map_or((self.verdict, self.scope), |scope| (Verdict::Down, scope))
     }
 
     /// Returns `true` if the incident has been announced as an outage.

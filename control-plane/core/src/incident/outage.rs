@@ -4,17 +4,17 @@
 //! never reuses the incident of a warning that users were notified of, and it resolves even if a
 //! warning remains.
 
-use super::{Finding, Input, Open};
+use super::{Finding, Input, OpenIncident};
 use crate::correlation::{FAILURE_RATE, RegionState, RegionView, Verdict};
 use crate::time::{TimeDelta, Timestamp};
 use crate::words::words;
 use hyperverge_protocol::monitor::MonitorSpec;
 
 /// Time for a finished check's result to travel from the agent and affect the verdict.
-const ARRIVAL_MS: TimeDelta = TimeDelta::from_secs(2);
+const RESULT_DELIVERY: TimeDelta = TimeDelta::from_secs(2);
 /// A region that started failing this long before an outage is assumed to have an unrelated
 /// problem, and isn't expected to recover with the others.
-const UNRELATED_MS: TimeDelta = TimeDelta::from_mins(10);
+const UNRELATED_FAILURE_AGE: TimeDelta = TimeDelta::from_mins(10);
 
 /// Distinguishes a subject's concurrent incidents. Each track has at most one open incident.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
@@ -34,60 +34,60 @@ words!(
     Outage = "outage"
 );
 
-impl Open {
+impl OpenIncident {
     /// Returns `true` if a quorum of regions was down, or might have been but for regions without
     /// data.
     ///
     /// An outage that turned out to be a failure rate only counts if users were notified of it.
     pub fn is_outage(&self) -> bool {
-        (self.widest_down.is_some() && (self.is_announced() || !self.is_rate()))
-            || Finding::stored(self.verdict, self.scope).is_outage()
+        (self.max_down_scope.is_some() && (self.is_announced() || !self.is_failure_rate()))
+            || Finding::from_stored(self.verdict, self.scope).is_outage()
     }
 
     /// Returns `true` if the incident is caused by an elevated failure rate.
-    pub fn is_rate(&self) -> bool {
+    pub fn is_failure_rate(&self) -> bool {
         self.cause.as_deref() == Some(FAILURE_RATE)
     }
 }
 
 /// Returns how long it takes for every region to run enough checks to recover.
-pub fn recheck_ms(spec: &MonitorSpec) -> TimeDelta {
-    let ms = TimeDelta::from_std;
+pub fn recovery_window(spec: &MonitorSpec) -> TimeDelta {
+    let to_millis = TimeDelta::from_std;
     let checks = i64::from(spec.policy.recover_after.max(1));
-    ms(spec.interval.0).saturating_mul(checks) + ms(spec.timeout().0) + ARRIVAL_MS
+    to_millis(spec.interval.0).saturating_mul(checks) + to_millis(spec.timeout().0) + RESULT_DELIVERY
 }
 
 /// Returns `true` if `finding` needs its own incident alongside the open warning.
-pub(super) fn begins_beside(open: &Open, finding: Finding) -> bool {
+pub(super) fn needs_separate_incident(open: &OpenIncident, finding: Finding) -> bool {
     finding.is_outage() && open.stays_warning && !open.is_outage()
 }
 
 /// Returns `true` if the outage has ended even though some regions are still failing. Regions that
 /// may simply be the last to recover are given time to do so.
-pub(super) fn has_ended(input: &Input, open: &Open, now: Timestamp) -> bool {
+pub(super) fn has_ended(input: &Input, open: &OpenIncident, now: Timestamp) -> bool {
     let evaluation = &input.evaluation;
-    let Some(recheck_ms) = input.recheck_ms else { return false };
+    let Some(window_ms) = input.recovery_window else { return false };
     if !open.is_outage() || matches!(evaluation.verdict, Verdict::Down | Verdict::Unknown) {
         return false;
     }
-    if evaluation.is_rate() {
+    if evaluation.is_failure_rate() {
         // Don't report a recovery during a failure rate, unless an open warning can take over from
         // the outage.
-        return open.is_above_warning;
+        return open.has_open_warning;
     }
 
     // Without an open warning, require a much older failure, so that the last region to recover
     // doesn't get a new incident.
-    let lead = if open.is_above_warning { recheck_ms } else { recheck_ms.max(UNRELATED_MS) };
-    let failed_before =
-        |region: &RegionView| region.since.is_some_and(|at| at < open.started_at - lead);
+    let min_age = if open.has_open_warning { window_ms } else { window_ms.max(UNRELATED_FAILURE_AGE) };
+    let predates_outage =
+        |region: &RegionView| region.since.is_some_and(|at| at < open.started_at - min_age);
     let narrowed_at = (open.verdict != Verdict::Down).then_some(open.changed_at);
     // A region's results may be delayed, so require a failure that happened after the other regions
     // recovered.
-    let fails_on = |at: Timestamp| now - at >= recheck_ms && evaluation.failed_at > Some(at);
+    let still_fails_after = |at: Timestamp| now - at >= window_ms && evaluation.last_failed_at > Some(at);
 
-    open.widest_down.is_none()
+    open.max_down_scope.is_none()
         || input.settle_until.is_some()
-        || evaluation.of(RegionState::Down).all(failed_before)
-        || input.recovered_at.or(narrowed_at).is_some_and(fails_on)
+        || evaluation.regions_in(RegionState::Down).all(predates_outage)
+        || input.recovered_at.or(narrowed_at).is_some_and(still_fails_after)
 }

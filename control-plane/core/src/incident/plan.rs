@@ -1,127 +1,127 @@
 //! Determines a monitor's condition, including whether it is flapping.
 
-use super::ending::{self, over_before, recovered_at};
-use super::failure::{altered, opened, returns};
-use super::severity::with_cause;
+use super::ending::{self, recovery_before_opening, recovered_at};
+use super::failure::{updated_failure, initial_failure, reaches_quorum};
+use super::severity::severity_with_cause;
 use super::{
-    Change, Closing, Condition, EventKind, Finding, Input, Open, OutagePhase, Plan, flap, follow,
+    Change, Resolution, Condition, EventKind, Finding, Input, OpenIncident, OutagePhase, Plan, flap, reconcile,
     outage, slow,
 };
 use crate::correlation::Verdict;
 use crate::notification::NoticeKind;
 use crate::recovery::Proof;
 use crate::time::{TimeDelta, Timestamp};
-use crate::time_text::elapsed;
+use crate::time_text::format_elapsed;
 
 /// How long after an incident resolves a late failure may still be attributed to it.
-const ECHO_MS: TimeDelta = TimeDelta::from_secs(5);
+const LATE_FAILURE_WINDOW: TimeDelta = TimeDelta::from_secs(5);
 
 /// Plans the change to a monitor's incident at `now`.
 pub fn plan(input: &Input, now: Timestamp) -> Plan {
     let evaluation = &input.evaluation;
-    let is_slow = slow::is_incident(input.open.as_ref(), evaluation);
+    let is_slow = slow::warrants_incident(input.open_incident.as_ref(), evaluation);
     let finding =
-        Finding::of(evaluation, input.unknown_since, now).or(is_slow.then_some(Finding::Local));
-    let is_beside = |open: &&Open| finding.is_some_and(|it| outage::begins_beside(open, it));
-    let open = input.open.as_ref().filter(|open| !is_beside(open));
+        Finding::from_evaluation(evaluation, input.unknown_since, now).or(is_slow.then_some(Finding::Local));
+    let is_separate = |open: &&OpenIncident| finding.is_some_and(|finding| outage::needs_separate_incident(open, finding));
+    let open = input.open_incident.as_ref().filter(|open| !is_separate(open));
 
     let (condition, settle_until) = match open {
-        Some(open) => condition(input, open, (finding, is_slow), now),
+        Some(open) => monitor_condition(input, open, (finding, is_slow), now),
         None => {
-            let present = finding.filter(|it| it.is_outage() || !evaluation.is_prolonged);
-            let present = present.filter(|it| *it != Finding::Local || !is_echo(input, now));
-            (present.map_or(Condition::Unseen, |it| opened(input, it, now).into()), None)
+            let active = finding.filter(|finding| finding.is_outage() || !evaluation.is_recovering);
+            let active = active.filter(|finding| *finding != Finding::Local || !belongs_to_previous_incident(input, now));
+            (active.map_or(Condition::Unchanged, |finding| initial_failure(input, finding, now).into()), None)
         }
     };
 
-    let change = follow(open, condition, now);
-    let turns = change.as_ref().map_or_else(|| input.turns.clone(), |it| turns(input, it, now));
-    Plan { change, settle_until, turns }
+    let change = reconcile(open, condition, now);
+    let transitions = change.as_ref().map_or_else(|| input.transitions.clone(), |change| updated_transitions(input, change, now));
+    Plan { change, settle_until, transitions }
 }
 
 /// Returns `true` if the latest failed check started before the previous incident resolved. A check
 /// that hangs can finish after later checks, but still belongs to that incident.
-fn is_echo(input: &Input, now: Timestamp) -> bool {
+fn belongs_to_previous_incident(input: &Input, now: Timestamp) -> bool {
     let ended_at = input
-        .turns
+        .transitions
         .last()
-        .map(|turn| turn.at)
-        .filter(|at| (TimeDelta::MILLISECOND..ECHO_MS).contains(&(now - *at)));
-    let newest = input.evaluation.first_failing().max(input.evaluation.failed_at);
-    newest.zip(ended_at).is_some_and(|(failed_at, ended_at)| failed_at < ended_at)
+        .map(|transition| transition.at)
+        .filter(|at| (TimeDelta::MILLISECOND..LATE_FAILURE_WINDOW).contains(&(now - *at)));
+    let last_failure = input.evaluation.first_down_at().max(input.evaluation.last_failed_at);
+    last_failure.zip(ended_at).is_some_and(|(failed_at, ended_at)| failed_at < ended_at)
 }
 
 /// Returns the condition of a monitor with an open incident, and the end of any settling period.
-fn condition(
+fn monitor_condition(
     input: &Input,
-    open: &Open,
+    open: &OpenIncident,
     (finding, is_slow): (Option<Finding>, bool),
     now: Timestamp,
 ) -> (Condition, Option<Timestamp>) {
     let evaluation = &input.evaluation;
-    if let Some(over) = ending::without_recovery(input, open) {
-        return (over, None);
+    if let Some(resolved) = ending::unrecovered_condition(input, open) {
+        return (resolved, None);
     }
 
-    let before = Finding::stored(open.verdict, open.scope);
-    let failing = |finding| (altered(input, open, finding, now).into(), None);
+    let previous = Finding::from_stored(open.verdict, open.scope);
+    let failing = |finding| (updated_failure(input, open, finding, now).into(), None);
     // Missing data restarts the settling period, because the target isn't known to be healthy.
-    let unseen = (Condition::Unseen, None);
+    let unchanged = (Condition::Unchanged, None);
     if evaluation.verdict == Verdict::Unknown {
-        return finding.filter(|finding| *finding > before).map_or(unseen, failing);
+        return finding.filter(|finding| *finding > previous).map_or(unchanged, failing);
     }
 
-    let is_in_doubt = evaluation.is_in_doubt && open.phase != OutagePhase::None;
-    let proof = open.proof(evaluation).filter(|_| !is_in_doubt);
+    let is_uncertain = evaluation.is_recovery_uncertain && open.phase != OutagePhase::None;
+    let proof = open.recovery_proof(evaluation).filter(|_| !is_uncertain);
     match (finding, proof) {
-        (None, Some(proof)) => well(input, open, proof, now),
+        (None, Some(proof)) => resolve_or_settle(input, open, proof, now),
         (Some(_), Some(proof)) if outage::has_ended(input, open, now) => {
-            well(input, open, proof, now)
+            resolve_or_settle(input, open, proof, now)
         }
-        (None, None) => (Condition::Unseen, input.settle_until.filter(|_| is_in_doubt)),
+        (None, None) => (Condition::Unchanged, input.settle_until.filter(|_| is_uncertain)),
         // Don't update the incident when a slow region starts to recover or fails a single check.
-        _ if is_slow && evaluation.slow_at.is_none() => unseen,
-        (Some(finding), _) if evaluation.is_prolonged && finding == before => unseen,
+        _ if is_slow && evaluation.last_slow_at.is_none() => unchanged,
+        (Some(finding), _) if evaluation.is_recovering && finding == previous => unchanged,
         (Some(finding), _) => failing(finding),
     }
 }
 
 /// Returns the condition of a monitor that has recovered. A flapping monitor must settle before its
 /// incident resolves.
-fn well(
+fn resolve_or_settle(
     input: &Input,
-    open: &Open,
+    open: &OpenIncident,
     proof: Proof,
     now: Timestamp,
 ) -> (Condition, Option<Timestamp>) {
-    let latest = now.saturating_add(input.flap.settle_ms);
+    let settle_deadline = now.saturating_add(input.flap.settle);
     let until = match input.settle_until {
-        _ if input.wait_ended_by.is_some() => None,
-        _ if open.is_rate() && !open.is_above_warning => None,
+        _ if input.settle_skipped_by.is_some() => None,
+        _ if open.is_failure_rate() && !open.has_open_warning => None,
         // Cap the stored deadline, in case the clock has moved backwards.
-        Some(until) => Some(until.min(latest)).filter(|until| now < *until),
-        None if is_no_turn(input, open, now) => None,
+        Some(until) => Some(until.min(settle_deadline)).filter(|until| now < *until),
+        None if is_exempt_from_flapping(input, open, now) => None,
         None => {
-            let next = flap::Turn { at: now, is_outage: open.is_alerting() };
-            let flaps = input.flap.flaps(&input.turns, next)
+            let next = flap::Transition { at: now, is_outage: open.is_alerting() };
+            let is_flapping = input.flap.is_flapping(&input.transitions, next)
                 // Once an incident has flapped it must always settle, however slowly it flaps
                 // afterwards.
-                || (open.flaps && input.flap.changes > 0);
-            flaps.then_some(latest)
+                || (open.is_flapping && input.flap.changes > 0);
+            is_flapping.then_some(settle_deadline)
         }
     };
 
     let condition = match (until, input.settle_until) {
-        (None, _) => ending::recovered(input, open, proof, now),
-        (Some(_), None) => Condition::Settling(proof, settling(input, open, now)),
-        (Some(_), Some(_)) => Condition::Unseen,
+        (None, _) => ending::recovered_condition(input, open, proof, now),
+        (Some(_), None) => Condition::Settling(proof, settling_resolution(input, open, now)),
+        (Some(_), Some(_)) => Condition::Unchanged,
     };
     (condition, until)
 }
 
-fn settling(input: &Input, open: &Open, now: Timestamp) -> Closing {
-    let (name, settle) = (&input.name, elapsed(input.flap.settle_ms));
-    let state = match open.unseen(&input.evaluation).is_empty() {
+fn settling_resolution(input: &Input, open: &OpenIncident, now: Timestamp) -> Resolution {
+    let (name, settle) = (&input.name, format_elapsed(input.flap.settle));
+    let state = match open.failed_regions_without_data(&input.evaluation).is_empty() {
         true => "it is up again",
         false => "it is no longer seen failing",
     };
@@ -129,52 +129,52 @@ fn settling(input: &Input, open: &Open, now: Timestamp) -> Closing {
         "{name} is flapping: {state}, and its incident stays open until it has been up for {settle}"
     );
 
-    let mut closing = Closing {
-        severity: with_cause((open.verdict, open.scope), open.cause.as_deref(), &input.labels),
+    let mut resolution = Resolution {
+        severity: severity_with_cause((open.verdict, open.scope), open.cause.as_deref(), &input.labels),
         regions: Some(input.evaluation.regions.clone()),
-        ..Closing::new(summary, &input.evaluation.arithmetic())
+        ..Resolution::for_warning(summary, &input.evaluation.describe_votes())
     };
-    closing.reasons.push(too_many(input, open, now));
-    closing
+    resolution.reasons.push(flapping_reason(input, open, now));
+    resolution
 }
 
 /// Explains why the incident is considered to be flapping.
-fn too_many(input: &Input, open: &Open, now: Timestamp) -> String {
-    let within = elapsed(input.flap.within_ms);
-    let next = flap::Turn { at: now, is_outage: open.is_alerting() };
-    match (input.flap.counted(&input.turns, next), input.flap.changes) {
-        (counted, changes) if counted + 1 >= changes as usize => format!(
-            "it opened or resolved {counted} times within {within} already, \
-             and {changes} are too many"
+fn flapping_reason(input: &Input, open: &OpenIncident, now: Timestamp) -> String {
+    let window = format_elapsed(input.flap.window);
+    let next = flap::Transition { at: now, is_outage: open.is_alerting() };
+    match (input.flap.count_in_window(&input.transitions, next), input.flap.changes) {
+        (count, limit) if count + 1 >= limit as usize => format!(
+            "it opened or resolved {count} times within {window} already, \
+             and {limit} are too many"
         ),
         _ => "it has flapped since it opened and has not settled".to_owned(),
     }
 }
 
 /// Returns the transitions to store after applying `change`.
-fn turns(input: &Input, change: &Change, now: Timestamp) -> Vec<flap::Turn> {
-    let turned = |is_outage| flap::turned(&input.turns, flap::Turn { at: now, is_outage });
-    let has_just_turned = input.turns.last().is_some_and(|turn| turn.at == now);
-    match (&input.open, change.kind()) {
-        (Some(open), EventKind::Resolved) if is_no_turn(input, open, now) => {
-            input.turns.iter().copied().filter(|turn| turn.at < open.opened_at).collect()
+fn updated_transitions(input: &Input, change: &Change, now: Timestamp) -> Vec<flap::Transition> {
+    let append = |is_outage| flap::append_transition(&input.transitions, flap::Transition { at: now, is_outage });
+    let just_transitioned = input.transitions.last().is_some_and(|transition| transition.at == now);
+    match (&input.open_incident, change.kind()) {
+        (Some(open), EventKind::Resolved) if is_exempt_from_flapping(input, open, now) => {
+            input.transitions.iter().copied().filter(|transition| transition.at < open.opened_at).collect()
         }
-        (Some(open), EventKind::Resolved) if open.is_alerting() => turned(true),
-        (Some(open), EventKind::Resolved) if !open.is_outage() => turned(false),
+        (Some(open), EventKind::Resolved) if open.is_alerting() => append(true),
+        (Some(open), EventKind::Resolved) if !open.is_outage() => append(false),
         // Nobody was notified of this outage, so its transitions are counted as warnings.
-        (Some(open), EventKind::Resolved) => flap::turned(
-            &flap::unheard(&input.turns, open.opened_at),
-            flap::Turn { at: now, is_outage: false },
+        (Some(open), EventKind::Resolved) => flap::append_transition(
+            &flap::mark_unnotified(&input.transitions, open.opened_at),
+            flap::Transition { at: now, is_outage: false },
         ),
-        (Some(open), _) if open.is_announced() && returns(open, &input.evaluation) => turned(true),
+        (Some(open), _) if open.is_announced() && reaches_quorum(open, &input.evaluation) => append(true),
         // A warning that opens as an outage resolves continues the same failure, so it isn't a
         // transition.
-        (None, _) if change.verdict == Verdict::Up && has_just_turned => input.turns.clone(),
+        (None, _) if change.verdict == Verdict::Up && just_transitioned => input.transitions.clone(),
         // Reaching the quorum is a transition even if the incident was already open. Another
         // low-priority notification for an open incident is not.
         (open, _) => match change.intent.filter(|intent| intent.kind == NoticeKind::Opened) {
-            Some(opens) if !opens.quiet || open.is_none() => turned(!opens.quiet),
-            _ => input.turns.clone(),
+            Some(opening) if !opening.is_low_priority || open.is_none() => append(!opening.is_low_priority),
+            _ => input.transitions.clone(),
         },
     }
 }
@@ -183,11 +183,11 @@ fn turns(input: &Input, change: &Change, now: Timestamp) -> Vec<flap::Turn> {
 ///
 /// This stops an unannounced outage from keeping a warning open, and brief failures from adding up
 /// to `notify_after`.
-fn is_no_turn(input: &Input, open: &Open, now: Timestamp) -> bool {
-    let length = || recovered_at(input, now) - open.started_at;
-    let is_ignored = input.notify_after_ms.is_some_and(|least| length() < least);
-    over_before(open, &input.evaluation).is_some()
-        || (open.is_rate() && !open.is_above_warning)
-        || (open.is_above_warning && !open.is_alerting())
-        || (is_ignored && !open.is_announced() && !open.stays_warning)
+fn is_exempt_from_flapping(input: &Input, open: &OpenIncident, now: Timestamp) -> bool {
+    let duration = || recovered_at(input, now) - open.started_at;
+    let is_too_short = input.notify_after.is_some_and(|min_duration| duration() < min_duration);
+    recovery_before_opening(open, &input.evaluation).is_some()
+        || (open.is_failure_rate() && !open.has_open_warning)
+        || (open.has_open_warning && !open.is_alerting())
+        || (is_too_short && !open.is_announced() && !open.stays_warning)
 }

@@ -1,129 +1,129 @@
 //! Builds the human-readable summaries of incidents.
 
-use super::{Delay, Finding, Open, RecoveryWords};
-use crate::correlation::TOKEN_SERVER;
+use super::{DetectionDelay, Finding, OpenIncident, RecoveryText};
+use crate::correlation::TOKEN_SERVER_REASON;
 use crate::correlation::{DISTRUSTED, Evaluation, FAILURE_RATE, RegionState, RegionView, Verdict};
-use crate::heartbeat::JOB;
-use crate::notification::{in_words, seen};
-use crate::recovery::Ending;
+use crate::heartbeat::JOB_REGION_NAME;
+use crate::notification::{explain_reason, summarise_failure};
+use crate::recovery::ClosureReason;
 use crate::time::TimeDelta;
-use crate::time_text::elapsed;
+use crate::time_text::format_elapsed;
 use hyperverge_protocol::outcome::Reason;
 
 /// The text between the monitor name and the duration in a recovery summary.
-pub(super) const UP_AGAIN: &str = " is up again after ";
+pub(super) const RECOVERED_PHRASE: &str = " is up again after ";
 /// Replaces `RECOVERED_PHRASE` when a region that failed has no data to confirm the recovery.
-pub(super) const UNSEEN: &str = " is no longer seen failing after ";
+pub(super) const UNCONFIRMED_RECOVERY_PHRASE: &str = " is no longer seen failing after ";
 
 /// The start of the sentence that explains why an outage was detected late.
-pub(super) const FOUND_LATE: &str = "This comes late";
+pub(super) const DETECTED_LATE_PHRASE: &str = "This comes late";
 
 /// Returns a summary such as `checkout-api is down in 3 of 3 regions: connection refused`.
-pub(super) fn failure(name: &str, finding: Finding, evaluation: &Evaluation) -> String {
-    let seats = evaluation.seats;
-    let failing = || {
-        let names = evaluation.of(RegionState::Down).map(|region| region.region.as_str());
+pub(super) fn failure_summary(name: &str, finding: Finding, evaluation: &Evaluation) -> String {
+    let total = evaluation.voting_regions;
+    let down_region_names = || {
+        let names = evaluation.regions_in(RegionState::Down).map(|region| region.region.as_str());
         names.collect::<Vec<_>>().join(", ")
     };
-    let is_job = evaluation.regions.iter().any(|region| region.region == JOB);
+    let is_heartbeat = evaluation.regions.iter().any(|region| region.region == JOB_REGION_NAME);
 
-    let what = match finding {
-        Finding::Down | Finding::Degraded if evaluation.is_rate() => {
-            let of_rate = |it: &&RegionView| it.reason.as_deref() == Some(FAILURE_RATE);
-            let regions = evaluation.regions.iter().filter(of_rate).count();
-            let down = evaluation.of(RegionState::Down).filter(|it| !of_rate(it));
-            let (rate, down) = (because(FAILURE_RATE, &evaluation.regions), down.map(fails));
+    let status = match finding {
+        Finding::Down | Finding::Degraded if evaluation.is_failure_rate() => {
+            let has_failure_rate = |region: &&RegionView| region.reason.as_deref() == Some(FAILURE_RATE);
+            let regions = evaluation.regions.iter().filter(has_failure_rate).count();
+            let down = evaluation.regions_in(RegionState::Down).filter(|region| !has_failure_rate(region));
+            let (rate, down) = (describe_cause(FAILURE_RATE, &evaluation.regions), down.map(region_failure_clause));
             let down: String = down.collect();
-            let noun = if seats == 1 { "region" } else { "regions" };
-            return format!("{name}: {rate}, in {regions} of {seats} {noun}{down}");
+            let noun = if total == 1 { "region" } else { "regions" };
+            return format!("{name}: {rate}, in {regions} of {total} {noun}{down}");
         }
-        Finding::Down if is_job => "is down".to_owned(),
-        Finding::Degraded if is_job => "is degraded".to_owned(),
-        Finding::Down => format!("is down in {} of {seats} regions", evaluation.down),
+        Finding::Down if is_heartbeat => "is down".to_owned(),
+        Finding::Degraded if is_heartbeat => "is degraded".to_owned(),
+        Finding::Down => format!("is down in {} of {total} regions", evaluation.down),
         Finding::Degraded => {
             let affected = evaluation.down + evaluation.degraded;
-            format!("is degraded in {affected} of {seats} regions")
+            format!("is degraded in {affected} of {total} regions")
         }
         Finding::Local if evaluation.down == 0 => {
-            format!("is slow in {} of {seats} regions ({})", evaluation.degraded, slow(evaluation))
+            format!("is slow in {} of {total} regions ({})", evaluation.degraded, slow_region_names(evaluation))
         }
         Finding::Local => {
-            format!("fails in {} of {seats} regions ({})", evaluation.down, failing())
+            format!("fails in {} of {total} regions ({})", evaluation.down, down_region_names())
         }
         Finding::Unconfirmed => {
-            let cause = evaluation.cause.as_deref().map(|it| because(it, &evaluation.regions));
+            let cause = evaluation.cause.as_deref().map(|cause| describe_cause(cause, &evaluation.regions));
             let cause = cause.map(|cause| format!(": {cause}")).unwrap_or_default();
-            let silent = without_data(evaluation);
-            return format!("{name} is down in {}{cause}. {silent}", failing());
+            let missing_data = describe_missing_data(evaluation);
+            return format!("{name} is down in {}{cause}. {missing_data}", down_region_names());
         }
         Finding::NoData => {
-            return format!("{name} cannot be checked: {}", without_data(evaluation));
+            return format!("{name} cannot be checked: {}", describe_missing_data(evaluation));
         }
     };
 
-    let cause = evaluation.cause.as_deref().map(|it| because(it, &evaluation.regions));
+    let cause = evaluation.cause.as_deref().map(|cause| describe_cause(cause, &evaluation.regions));
     let cause = cause.map(|cause| format!(": {cause}")).unwrap_or_default();
-    let down = evaluation.of(RegionState::Down).filter(|_| finding == Finding::Degraded);
-    let down: String = down.map(fails).collect();
-    format!("{name} {what}{cause}{down}")
+    let down = evaluation.regions_in(RegionState::Down).filter(|_| finding == Finding::Degraded);
+    let down: String = down.map(region_failure_clause).collect();
+    format!("{name} {status}{cause}{down}")
 }
 
-fn slow(evaluation: &Evaluation) -> String {
-    let names = evaluation.of(RegionState::Degraded).map(|region| region.region.as_str());
+fn slow_region_names(evaluation: &Evaluation) -> String {
+    let names = evaluation.regions_in(RegionState::Degraded).map(|region| region.region.as_str());
     names.collect::<Vec<_>>().join(", ")
 }
 
 /// Returns a clause such as `; it fails in eu-west: answers 500`.
-fn fails(region: &RegionView) -> String {
+fn region_failure_clause(region: &RegionView) -> String {
     let error = region
         .reason
         .as_deref()
-        .map(|reason| seen(reason, region.message.as_deref(), region.failure.as_deref()));
+        .map(|reason| summarise_failure(reason, region.message.as_deref(), region.failure.as_deref()));
     let suffix = error.map(|error| format!(": {error}")).unwrap_or_default();
     format!("; it fails in {}{suffix}", region.region)
 }
 
 /// Describes the regions without data, for example
 /// `us-east has no agent online, ap-south has not reported yet`.
-fn without_data(evaluation: &Evaluation) -> String {
+fn describe_missing_data(evaluation: &Evaluation) -> String {
     // For token errors, use the agent's message, because it identifies the token server.
-    let lacks_token = |region: &&RegionView| region.reason.as_deref() == Some(TOKEN_SERVER);
-    let token_server = evaluation.of(RegionState::Unknown).find(lacks_token);
+    let lacks_token = |region: &&RegionView| region.reason.as_deref() == Some(TOKEN_SERVER_REASON);
+    let token_server = evaluation.regions_in(RegionState::Unknown).find(lacks_token);
     if let Some(message) = token_server.and_then(|region| region.message.clone()) {
         return message;
     }
 
-    let silent = evaluation.of(RegionState::Unknown).map(|region| {
-        let why = region.reason.as_deref().unwrap_or("pending");
-        let why = match why {
+    let clauses = evaluation.regions_in(RegionState::Unknown).map(|region| {
+        let reason = region.reason.as_deref().unwrap_or("pending");
+        let explanation = match reason {
             "silent" => "has no agent online".to_owned(),
             "unassigned" => "has no agent that can make this check".to_owned(),
             "pending" => "has not reported yet".to_owned(),
-            _ => match no_data(why) {
-                Some(why) => format!("has no data ({why})"),
-                None => format!("has no data ({})", in_words(why)),
+            _ => match describe_no_data_reason(reason) {
+                Some(description) => format!("has no data ({description})"),
+                None => format!("has no data ({})", explain_reason(reason)),
             },
         };
-        format!("{} {why}", region.region)
+        format!("{} {explanation}", region.region)
     });
 
-    let Evaluation { seats, needed, .. } = *evaluation;
-    let too_few = (1..needed)
-        .contains(&seats)
-        .then(|| format!("its quorum is {needed} regions, but only {seats} can check it"));
-    let is_job = evaluation.regions.iter().any(|region| region.region == JOB);
+    let Evaluation { voting_regions, quorum, .. } = *evaluation;
+    let too_few = (1..quorum)
+        .contains(&voting_regions)
+        .then(|| format!("its quorum is {quorum} regions, but only {voting_regions} can check it"));
+    let is_heartbeat = evaluation.regions.iter().any(|region| region.region == JOB_REGION_NAME);
     match evaluation.regions.first().and_then(|region| region.reason.as_deref()) {
-        Some(reason) if is_job => in_words(reason).to_owned(),
-        _ => too_few.into_iter().chain(silent).collect::<Vec<_>>().join(", "),
+        Some(reason) if is_heartbeat => explain_reason(reason).to_owned(),
+        _ => too_few.into_iter().chain(clauses).collect::<Vec<_>>().join(", "),
     }
 }
 
 /// Describes the error observed by a region with the given `cause`, preferring regions that are
 /// down over those that are degraded.
-pub(super) fn because(cause: &str, regions: &[RegionView]) -> String {
+pub(super) fn describe_cause(cause: &str, regions: &[RegionView]) -> String {
     let with_cause = regions.iter().filter(|region| region.reason.as_deref() == Some(cause));
     let region = with_cause.min_by_key(|region| region.state != RegionState::Down);
-    seen(
+    summarise_failure(
         cause,
         region.and_then(|region| region.message.as_deref()),
         region.and_then(|region| region.failure.as_deref()),
@@ -131,78 +131,78 @@ pub(super) fn because(cause: &str, regions: &[RegionView]) -> String {
 }
 
 /// Returns a summary such as `checkout-api is up again after 3m 20s; it was: connection refused`.
-pub(super) fn recovered(
+pub(super) fn recovery_summary(
     name: &str,
-    lasted_ms: TimeDelta,
-    RecoveryWords { unseen, rest, was_inverted }: &RecoveryWords,
-    delay: Option<Delay>,
+    duration: TimeDelta,
+    RecoveryText { no_data_note, suffix, was_inverted }: &RecoveryText,
+    delay: Option<DetectionDelay>,
 ) -> String {
-    let (after, late) = (elapsed(lasted_ms), late(delay));
-    match unseen {
+    let (duration_text, delay_note) = (format_elapsed(duration), delay_suffix(delay));
+    match no_data_note {
         None if *was_inverted => {
-            format!("{name} has stopped answering, as it should, after {after}{rest}{late}")
+            format!("{name} has stopped answering, as it should, after {duration_text}{suffix}{delay_note}")
         }
-        None => format!("{name}{UP_AGAIN}{after}{rest}{late}"),
-        Some(regions) => format!("{name}{UNSEEN}{after}: {regions}{rest}{late}"),
+        None => format!("{name}{RECOVERED_PHRASE}{duration_text}{suffix}{delay_note}"),
+        Some(regions) => format!("{name}{UNCONFIRMED_RECOVERY_PHRASE}{duration_text}: {regions}{suffix}{delay_note}"),
     }
 }
 
-pub(super) fn late(delay: Option<Delay>) -> String {
-    delay.map(|delay| format!(". {}", delay.sentence())).unwrap_or_default()
+pub(super) fn delay_suffix(delay: Option<DetectionDelay>) -> String {
+    delay.map(|delay| format!(". {}", delay.description())).unwrap_or_default()
 }
 
 /// Builds the parts of a recovery summary. `without_data` lists the regions that failed and now
 /// have no data, and `suffix` is appended after the description of the failure.
-pub(super) fn recovery_words(open: &Open, unseen: &[&RegionView], more: &str) -> RecoveryWords {
-    let lacks_data = |region: &&RegionView| match region.reason.as_deref().and_then(no_data) {
-        Some(why) => format!("{} has no data ({why})", region.region),
+pub(super) fn recovery_text(open: &OpenIncident, without_data: &[&RegionView], suffix: &str) -> RecoveryText {
+    let describe = |region: &&RegionView| match region.reason.as_deref().and_then(describe_no_data_reason) {
+        Some(reason) => format!("{} has no data ({reason})", region.region),
         None => format!("{} has no data", region.region),
     };
-    let regions: Vec<String> = unseen.iter().map(lacks_data).collect();
-    let unseen = (!regions.is_empty()).then(|| regions.join(", "));
+    let regions: Vec<String> = without_data.iter().map(describe).collect();
+    let no_data_note = (!regions.is_empty()).then(|| regions.join(", "));
     let was_inverted = open.cause.as_deref().and_then(Reason::parse) == Some(Reason::Inverted);
-    RecoveryWords { unseen, rest: was(open) + more, was_inverted }
+    RecoveryText { no_data_note, suffix: past_cause_clause(open) + suffix, was_inverted }
 }
 
 /// Returns a clause such as `; it was: connection refused`.
-pub(super) fn was(open: &Open) -> String {
-    let at_quorum = open.details.quorum.as_ref().and_then(|quorum| quorum.seen.clone());
-    let seen = at_quorum.or_else(|| Some(because(open.cause.as_deref()?, &open.regions)));
-    seen.map(|seen| format!("; it was: {seen}")).unwrap_or_default()
+pub(super) fn past_cause_clause(open: &OpenIncident) -> String {
+    let at_quorum = open.details.quorum_failure.as_ref().and_then(|quorum| quorum.description.clone());
+    let description = at_quorum.or_else(|| Some(describe_cause(open.cause.as_deref()?, &open.regions)));
+    description.map(|description| format!("; it was: {description}")).unwrap_or_default()
 }
 
-pub(super) fn checked_again(name: &str, lasted_ms: TimeDelta) -> String {
-    format!("{name} is checked again after {}, and is up", elapsed(lasted_ms))
+pub(super) fn checks_resumed_summary(name: &str, duration: TimeDelta) -> String {
+    format!("{name} is checked again after {}, and is up", format_elapsed(duration))
 }
 
 /// Returns the summary and reason for an incident that evaluation closes while the failure may be
 /// ongoing.
-pub(super) fn unrecovered(
+pub(super) fn unrecovered_summary(
     name: &str,
-    open: &Open,
-    ending: Ending,
+    open: &OpenIncident,
+    ending: ClosureReason,
     evaluation: &Evaluation,
 ) -> (String, &'static str) {
-    let (was, remains) = (was(open), remains(evaluation).unwrap_or_default());
+    let (past_cause, remaining) = (past_cause_clause(open), describe_remaining_warning(evaluation).unwrap_or_default());
     match ending {
-        Ending::Distrusted => (
+        ClosureReason::Distrusted => (
             format!("{name} failed only for distrusted agents"),
             "the results of distrusted agents do not count",
         ),
-        Ending::Quorum => (
+        ClosureReason::QuorumRaised => (
             format!(
-                "{name} has not recovered, but its quorum was raised above the failing regions{was}{remains}"
+                "{name} has not recovered, but its quorum was raised above the failing regions{past_cause}{remaining}"
             ),
             "the policy needs more failing regions",
         ),
-        Ending::RuleOff => (
+        ClosureReason::RuleDisabled => (
             format!(
-                "{name}: its rule for the failure rate was turned off, or raised above the share{was}"
+                "{name}: its rule for the failure rate was turned off, or raised above the share{past_cause}"
             ),
             "the policy allows this share of failed checks",
         ),
         _ => (
-            format!("{name} is no longer checked from the regions that saw it fail{was}"),
+            format!("{name} is no longer checked from the regions that saw it fail{past_cause}"),
             "these regions were removed, or their agents were revoked",
         ),
     }
@@ -210,32 +210,32 @@ pub(super) fn unrecovered(
 
 /// Returns the summary and reason for closing the incident of a monitor that was deleted, disabled
 /// or restored.
-pub(super) fn stopped(name: &str, ending: Ending) -> (String, &'static str) {
-    let (what, why) = match ending {
-        Ending::Deleted => ("was deleted", "the monitor was deleted"),
-        Ending::Disabled => ("was disabled", "the monitor was disabled"),
-        Ending::Restored => ("was restored from a backup", "a backup was restored"),
+pub(super) fn stopped_summary(name: &str, ending: ClosureReason) -> (String, &'static str) {
+    let (action, reason) = match ending {
+        ClosureReason::Deleted => ("was deleted", "the monitor was deleted"),
+        ClosureReason::Disabled => ("was disabled", "the monitor was disabled"),
+        ClosureReason::BackupRestored => ("was restored from a backup", "a backup was restored"),
         _ => ("now names other regions", "the monitor names other regions"),
     };
-    (format!("{name} {what} while its incident was open"), why)
+    (format!("{name} {action} while its incident was open"), reason)
 }
 
 /// Describes the warning that remains after an outage, if any, for example
 /// `. It still fails in eu-west: answers 500`.
-pub(super) fn remains(evaluation: &Evaluation) -> Option<String> {
-    let down: Vec<&str> = evaluation.of(RegionState::Down).map(|it| it.region.as_str()).collect();
-    let what = match evaluation.verdict {
+pub(super) fn describe_remaining_warning(evaluation: &Evaluation) -> Option<String> {
+    let down: Vec<&str> = evaluation.regions_in(RegionState::Down).map(|region| region.region.as_str()).collect();
+    let status = match evaluation.verdict {
         Verdict::Degraded => "is still degraded".to_owned(),
-        _ if evaluation.is_locally_slow() => format!("is still slow in {}", slow(evaluation)),
+        _ if evaluation.is_locally_slow() => format!("is still slow in {}", slow_region_names(evaluation)),
         _ if down.is_empty() => return None,
         _ => format!("still fails in {}", down.join(", ")),
     };
-    let cause = evaluation.cause.as_deref().map(|it| because(it, &evaluation.regions));
-    Some(format!(". It {what}{}", cause.map(|cause| format!(": {cause}")).unwrap_or_default()))
+    let cause = evaluation.cause.as_deref().map(|cause| describe_cause(cause, &evaluation.regions));
+    Some(format!(". It {status}{}", cause.map(|cause| format!(": {cause}")).unwrap_or_default()))
 }
 
 /// Describes why a region has no data, if `reason` is one of the control plane's own reason codes.
-fn no_data(reason: &str) -> Option<&'static str> {
+fn describe_no_data_reason(reason: &str) -> Option<&'static str> {
     Some(match reason {
         "silent" => "no agent online",
         "unassigned" => "no agent can make this check",

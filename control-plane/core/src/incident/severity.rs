@@ -1,6 +1,6 @@
 //! Determines the severity of an incident.
 
-use crate::correlation::{Scope, TOKEN_SERVER, Verdict};
+use crate::correlation::{Scope, TOKEN_SERVER_REASON, Verdict};
 use crate::severity::Severity;
 use std::collections::BTreeMap;
 
@@ -13,24 +13,24 @@ pub const SEVERITY_LABEL: &str = "severity";
 /// Everything else is a warning. The [`SEVERITY_LABEL`] label can lower the severity but never
 /// raise it, and unrecognised values are ignored.
 pub fn severity(verdict: Verdict, scope: Scope, labels: &BTreeMap<String, String>) -> Severity {
-    let seen = match (verdict, scope) {
+    let uncapped = match (verdict, scope) {
         (Verdict::Down, Scope::Regional | Scope::Global) | (Verdict::Unknown, Scope::Local) => {
             Severity::Critical
         }
         _ => Severity::Warning,
     };
-    let cap = labels.get(SEVERITY_LABEL).and_then(|word| word.parse().ok());
-    seen.min(cap.unwrap_or(Severity::Critical))
+    let cap = labels.get(SEVERITY_LABEL).and_then(|value| value.parse().ok());
+    uncapped.min(cap.unwrap_or(Severity::Critical))
 }
 
 /// Like [`severity`], but treats missing data as critical if the `cause` is a failing token server.
-pub(crate) fn with_cause(
+pub(crate) fn severity_with_cause(
     (verdict, scope): (Verdict, Scope),
     cause: Option<&str>,
     labels: &BTreeMap<String, String>,
 ) -> Severity {
     match cause {
-        Some(TOKEN_SERVER) => severity(Verdict::Down, Scope::Global, labels),
+        Some(TOKEN_SERVER_REASON) => severity(Verdict::Down, Scope::Global, labels),
         _ => severity(verdict, scope, labels),
     }
 }
@@ -42,12 +42,12 @@ mod tests {
     use Severity::{Critical, Info, Warning};
     use Verdict::{Degraded, Down, Unknown, Up};
 
-    fn labelled(word: &str) -> BTreeMap<String, String> {
-        BTreeMap::from([(SEVERITY_LABEL.to_owned(), word.to_owned())])
+    fn severity_label(value: &str) -> BTreeMap<String, String> {
+        BTreeMap::from([(SEVERITY_LABEL.to_owned(), value.to_owned())])
     }
 
     #[test]
-    fn verdict_and_scope_decide_and_the_label_caps() {
+    fn severity_is_derived_from_verdict_and_capped_by_label() {
         for (verdict, scope, label, expected) in [
             (Down, Global, "", Critical),
             (Down, Regional, "", Critical),
@@ -64,8 +64,8 @@ mod tests {
             (Up, Local, "critical", Warning),
             (Down, Global, "Critical!", Critical),
         ] {
-            let found = severity(verdict, scope, &labelled(label));
-            assert_eq!(found, expected, "{verdict} {scope} {label}");
+            let actual = severity(verdict, scope, &severity_label(label));
+            assert_eq!(actual, expected, "{verdict} {scope} {label}");
         }
         assert_eq!(severity(Down, Global, &BTreeMap::new()), Critical);
     }

@@ -3,8 +3,8 @@
 use super::{Announcement, Details, Finding, IncidentState, LatencySubject, Track};
 use crate::correlation::{Evaluation, FAILURE_RATE, RegionState, Scope, Verdict};
 use crate::ids::{GroupId, IncidentId, MonitorId, UserId};
-use crate::notification::route::Facts;
-use crate::notification::{NoticeRegion, seen_by};
+use crate::notification::route::IncidentAttributes;
+use crate::notification::{NoticeRegion, summarise_cause};
 use crate::recovery::{FailedRegion, Proof};
 use crate::severity::Severity;
 use crate::subject::SubjectKind;
@@ -60,23 +60,23 @@ pub struct Incident {
 impl Incident {
     /// Returns the monitor's ID, if the incident's subject is a monitor.
     pub fn monitor_id(&self) -> Option<MonitorId> {
-        let monitor = self.subject_kind == SubjectKind::Monitor;
-        monitor.then(|| self.subject_id.parse().ok()).flatten()
+        let is_monitor = self.subject_kind == SubjectKind::Monitor;
+        is_monitor.then(|| self.subject_id.parse().ok()).flatten()
     }
 
     /// Returns `true` if an older version announced the incident, in which case only its deliveries
     /// show which channels were alerted.
-    pub fn lacks_announcement(&self) -> bool {
+    pub fn has_legacy_announcement(&self) -> bool {
         self.announcement.is_none() && (self.paged || self.stays_warning)
     }
 
     /// Returns `true` if the incident was announced, as either an outage or a warning.
     pub fn is_announced(&self) -> bool {
-        self.announcement.is_some() || self.lacks_announcement()
+        self.announcement.is_some() || self.has_legacy_announcement()
     }
 
     pub fn finding(&self) -> Finding {
-        Finding::stored(self.verdict, self.scope)
+        Finding::from_stored(self.verdict, self.scope)
     }
 
     /// Returns when the incident ended, or `None` if it is still open.
@@ -91,27 +91,27 @@ impl Incident {
             .contains(&self.cause.as_deref().unwrap_or_default());
         let failed = self.failed_regions();
         !failed.is_empty()
-            && (is_partial || failed.iter().all(|it| it.state != RegionState::Degraded))
+            && (is_partial || failed.iter().all(|region| region.state != RegionState::Degraded))
     }
 
     /// Returns proof that a region that failed has recovered, if there is any.
-    pub fn proof(&self, evaluation: &Evaluation) -> Option<Proof> {
-        Proof::of_regions(&self.failed_regions(), &evaluation.regions)
+    pub fn recovery_proof(&self, evaluation: &Evaluation) -> Option<Proof> {
+        Proof::from_regions(&self.failed_regions(), &evaluation.regions)
     }
 
     /// Returns the regions that were failing when the incident last had a quorum.
     fn failed_regions(&self) -> Vec<FailedRegion> {
-        self.details.quorum.as_ref().map(|quorum| quorum.regions.clone()).unwrap_or_default()
+        self.details.quorum_failure.as_ref().map(|quorum| quorum.regions.clone()).unwrap_or_default()
     }
 
     /// Returns a short description of the failure, such as `answers 500`.
-    pub fn seen(&self) -> Option<String> {
-        seen_by(self.cause.as_deref(), &self.regions)
+    pub fn describe_cause(&self) -> Option<String> {
+        summarise_cause(self.cause.as_deref(), &self.regions)
     }
 
     /// Returns the verdict to show in notifications, where a failure is never reported as `up`.
     pub fn notice_verdict(&self) -> &'static str {
-        match Finding::stored(self.verdict, self.scope) {
+        match Finding::from_stored(self.verdict, self.scope) {
             _ if self.subject_kind != SubjectKind::Monitor => self.verdict.as_str(),
             Finding::Down | Finding::Unconfirmed => "down",
             Finding::Degraded | Finding::Local => "degraded",
@@ -121,8 +121,8 @@ impl Incident {
 
     /// Returns the attributes that routes and suppressions match against, given the monitor's
     /// `labels`.
-    pub fn facts(&self, labels: Option<&BTreeMap<String, String>>) -> Facts {
-        Facts {
+    pub fn match_attributes(&self, labels: Option<&BTreeMap<String, String>>) -> IncidentAttributes {
+        IncidentAttributes {
             subject: self.subject_kind,
             name: self.subject_name.clone(),
             labels: match self.subject_kind {

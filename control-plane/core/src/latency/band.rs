@@ -1,11 +1,11 @@
 //! The range of normal response times for a series.
 
-use super::{Rule, Sample};
+use super::{DetectorConfig, Sample};
 use prost::Message;
 
 /// The upper limit exceeds the median by at least this multiple of the gap between the median and
 /// the 90th percentile.
-const SPREAD: f64 = 1.5;
+const SPREAD_FACTOR: f64 = 1.5;
 
 /// The normal response times of a series, in microseconds.
 #[derive(Clone, PartialEq, Eq, Message)]
@@ -21,19 +21,19 @@ pub struct Band {
 }
 
 impl Band {
-    pub(super) fn of(samples: &[Sample], rule: &Rule) -> Self {
+    pub(super) fn from_samples(samples: &[Sample], config: &DetectorConfig) -> Self {
         let quantile = |percent: usize, duration: &dyn Fn(&Sample) -> i64| {
-            let mut all: Vec<i64> = samples.iter().map(duration).collect();
-            let place = all.len().checked_sub(1).map(|last| (last * percent + 50) / 100);
-            place.map_or(0, |place| *all.select_nth_unstable(place).1)
+            let mut values: Vec<i64> = samples.iter().map(duration).collect();
+            let index = values.len().checked_sub(1).map(|last| (last * percent + 50) / 100);
+            index.map_or(0, |index| *values.select_nth_unstable(index).1)
         };
-        let (median, high) = (quantile(50, &|it| it.total), quantile(90, &|it| it.total));
-        let distance = (((high - median) as f64 * SPREAD) as i64).max(rule.margin_us.as_micros());
-        let phase = |place: usize| quantile(50, &|it| it.phases.get(place).copied().unwrap_or(0));
+        let (median, p90) = (quantile(50, &|sample| sample.total), quantile(90, &|sample| sample.total));
+        let distance = (((p90 - median) as f64 * SPREAD_FACTOR) as i64).max(config.margin.as_micros());
+        let phase_median = |index: usize| quantile(50, &|sample| sample.phases.get(index).copied().unwrap_or(0));
         Self {
             median,
-            limit: (median + distance).max((median as f64 * rule.ratio) as i64),
-            phases: (0..samples.first().map_or(0, |it| it.phases.len())).map(phase).collect(),
+            limit: (median + distance).max((median as f64 * config.ratio) as i64),
+            phases: (0..samples.first().map_or(0, |sample| sample.phases.len())).map(phase_median).collect(),
         }
     }
 }

@@ -1,7 +1,7 @@
 //! Detects slowdowns in a series' successful checks, processed in order.
 
-use super::rule::LONGEST_SLOWDOWN_MS;
-use super::{Band, Ending, FIRST_SAMPLES, Rule, Sample, Slowdown};
+use super::rule::MAX_SLOWDOWN_DURATION;
+use super::{Band, SlowdownEndReason, MIN_SAMPLES, DetectorConfig, Sample, Slowdown};
 use crate::time::{Micros, TimeDelta, Timestamp};
 use prost::Message;
 
@@ -46,40 +46,40 @@ impl Detector {
 
     /// Returns the number of checks after which the detector needs updating even if none is slow,
     /// because an early band may be too wide or a slowdown may end.
-    pub(super) fn awaited_checks(&self, rule: &Rule) -> Option<usize> {
+    pub(super) fn checks_until_update(&self, config: &DetectorConfig) -> Option<usize> {
         match self.window.len() {
             _ if self.slow_since.is_some() => Some(1),
-            samples @ ..FIRST_SAMPLES => Some(FIRST_SAMPLES - samples),
-            samples => (samples < rule.window).then_some(samples / 4),
+            samples @ ..MIN_SAMPLES => Some(MIN_SAMPLES - samples),
+            samples => (samples < config.window_size).then_some(samples / 4),
         }
     }
 
     /// Returns the ongoing slowdown, if any.
-    pub fn slowdown(&self, rule: &Rule) -> Option<Slowdown> {
+    pub fn slowdown(&self, config: &DetectorConfig) -> Option<Slowdown> {
         Some(Slowdown::new(
             Timestamp::from_millis(self.slow_since?),
             self.band()?,
-            &Band::of(&self.slow, rule),
+            &Band::from_samples(&self.slow, config),
         ))
     }
 
     /// Processes the next successful check. If this ends a slowdown, returns that slowdown.
-    pub fn observe(&mut self, sample: Sample, rule: &Rule) -> Option<Slowdown> {
-        let expired = self.expire(Timestamp::from_millis(sample.at), rule);
+    pub fn observe(&mut self, sample: Sample, config: &DetectorConfig) -> Option<Slowdown> {
+        let expired = self.expire(Timestamp::from_millis(sample.at), config);
         (self.newest_at, self.quick_failures) = (sample.at, 0);
 
         let is_slow = self.band().is_some_and(|band| sample.total > band.limit);
         match (self.slow_since.is_some(), is_slow) {
-            (true, true) => return self.stay_slow(sample, rule),
-            (true, false) => return self.recover(sample.at, rule),
+            (true, true) => return self.extend_slowdown(sample, config),
+            (true, false) => return self.record_normal_check(sample.at, config),
             (false, true) => {
                 self.slow.push(sample);
-                self.slow_since = (self.slow.len() >= rule.slow_checks).then(|| self.slow[0].at);
+                self.slow_since = (self.slow.len() >= config.slow_checks).then(|| self.slow[0].at);
             }
             // Isolated outliers are normal, so add them to the baseline too.
             (false, false) => {
                 for sample in std::mem::take(&mut self.slow).into_iter().chain([sample]) {
-                    self.learn(sample, rule);
+                    self.add_to_baseline(sample, config);
                 }
             }
         }
@@ -87,97 +87,97 @@ impl Detector {
     }
 
     /// Processes a failed check. Timeouts continue a slowdown, but repeated fast failures end it.
-    pub fn observe_failure(&mut self, duration_us: Micros, rule: &Rule) -> Option<Slowdown> {
-        let is_quick = duration_us.as_micros() <= self.band()?.limit;
+    pub fn observe_failure(&mut self, duration: Micros, config: &DetectorConfig) -> Option<Slowdown> {
+        let is_quick = duration.as_micros() <= self.band()?.limit;
         self.quick_failures = if is_quick { self.quick_failures.saturating_add(1) } else { 0 };
-        (self.quick_failures >= rule.good_checks).then(|| self.interrupt(rule)).flatten()
+        (self.quick_failures >= config.recovery_checks).then(|| self.interrupt(config)).flatten()
     }
 
     /// Ends the slowdown if no check has succeeded for a long time.
-    pub fn expire(&mut self, now: Timestamp, rule: &Rule) -> Option<Slowdown> {
-        (now - Timestamp::from_millis(self.newest_at) > rule.gap_ms())
-            .then(|| self.interrupt(rule))
+    pub fn expire(&mut self, now: Timestamp, config: &DetectorConfig) -> Option<Slowdown> {
+        (now - Timestamp::from_millis(self.newest_at) > config.max_gap())
+            .then(|| self.interrupt(config))
             .flatten()
     }
 
     /// Ends the slowdown at the time of its latest check.
-    pub fn interrupt(&mut self, rule: &Rule) -> Option<Slowdown> {
-        self.end(self.newest_at, Ending::Interrupted, rule)
+    pub fn interrupt(&mut self, config: &DetectorConfig) -> Option<Slowdown> {
+        self.end_slowdown(self.newest_at, SlowdownEndReason::Interrupted, config)
     }
 
-    fn learn(&mut self, sample: Sample, rule: &Rule) {
-        if self.window.len() >= rule.window {
+    fn add_to_baseline(&mut self, sample: Sample, config: &DetectorConfig) {
+        if self.window.len() >= config.window_size {
             if self
                 .window
                 .last()
-                .is_some_and(|last| sample.at - last.at < rule.spacing_ms.as_millis())
+                .is_some_and(|last| sample.at - last.at < config.sample_spacing.as_millis())
             {
                 return;
             }
-            self.window.drain(..=self.window.len() - rule.window);
+            self.window.drain(..=self.window.len() - config.window_size);
         }
         self.window.push(sample);
-        if self.window.len() >= FIRST_SAMPLES {
-            self.band = Some(Band::of(&self.window, rule));
+        if self.window.len() >= MIN_SAMPLES {
+            self.band = Some(Band::from_samples(&self.window, config));
         }
     }
 
-    fn stay_slow(&mut self, sample: Sample, rule: &Rule) -> Option<Slowdown> {
-        let (at, lasted) = (sample.at, TimeDelta::from_millis(sample.at - self.slow_since?));
-        (self.good_checks, self.peak) = (0, Some(self.worst(rule)));
+    fn extend_slowdown(&mut self, sample: Sample, config: &DetectorConfig) -> Option<Slowdown> {
+        let (at, duration) = (sample.at, TimeDelta::from_millis(sample.at - self.slow_since?));
+        (self.good_checks, self.peak) = (0, Some(self.peak_band(config)));
         self.slow.push(sample);
-        self.slow.drain(..self.slow.len().saturating_sub(FIRST_SAMPLES));
+        self.slow.drain(..self.slow.len().saturating_sub(MIN_SAMPLES));
 
-        if let Some(first) = self.first_of_another_phase(rule) {
+        if let Some(first) = self.find_phase_change(config) {
             let next = self.slow.split_off(first);
-            let replaced = self.end(next[0].at, Ending::Replaced, rule);
+            let replaced = self.end_slowdown(next[0].at, SlowdownEndReason::Replaced, config);
             (self.slow_since, self.slow) = (Some(next[0].at), next);
             return replaced;
         }
 
-        let is_usual = self.slow.len() == FIRST_SAMPLES
-            && lasted >= rule.adoption_ms
-            && (lasted >= LONGEST_SLOWDOWN_MS || self.slowdown(rule)?.factor < 2.0);
-        if !is_usual {
+        let is_new_baseline = self.slow.len() == MIN_SAMPLES
+            && duration >= config.rebaseline_after
+            && (duration >= MAX_SLOWDOWN_DURATION || self.slowdown(config)?.factor < 2.0);
+        if !is_new_baseline {
             return None;
         }
 
         self.window.clone_from(&self.slow);
-        let adopted = self.end(at, Ending::Adopted, rule);
-        self.band = Some(Band::of(&self.window, rule));
+        let adopted = self.end_slowdown(at, SlowdownEndReason::Adopted, config);
+        self.band = Some(Band::from_samples(&self.window, config));
         adopted
     }
 
     /// If the slowdown's phase no longer accounts for the latest slow checks, returns the index of
     /// the first such check.
-    fn first_of_another_phase(&self, rule: &Rule) -> Option<usize> {
-        let first = self.slow.len().checked_sub(rule.slow_checks)?;
-        let (band, phase) = (self.band()?, self.slowdown(rule)?.phase? as usize);
-        let has_moved = |it: &Sample| {
-            let rise = it.phases.get(phase).map_or(0, |us| us - band.phases[phase]);
-            10 * rise < it.total - band.median
+    fn find_phase_change(&self, config: &DetectorConfig) -> Option<usize> {
+        let first = self.slow.len().checked_sub(config.slow_checks)?;
+        let (band, phase) = (self.band()?, self.slowdown(config)?.phase? as usize);
+        let is_slow_in_other_phase = |sample: &Sample| {
+            let increase = sample.phases.get(phase).map_or(0, |phase_us| phase_us - band.phases[phase]);
+            10 * increase < sample.total - band.median
         };
-        (first > 0 && self.slow[first..].iter().all(has_moved)).then_some(first)
+        (first > 0 && self.slow[first..].iter().all(is_slow_in_other_phase)).then_some(first)
     }
 
-    fn worst(&self, rule: &Rule) -> Band {
-        let present = Band::of(&self.slow, rule);
-        self.peak.clone().filter(|peak| peak.median > present.median).unwrap_or(present)
+    fn peak_band(&self, config: &DetectorConfig) -> Band {
+        let current = Band::from_samples(&self.slow, config);
+        self.peak.clone().filter(|peak| peak.median > current.median).unwrap_or(current)
     }
 
-    fn recover(&mut self, at: i64, rule: &Rule) -> Option<Slowdown> {
+    fn record_normal_check(&mut self, at: i64, config: &DetectorConfig) -> Option<Slowdown> {
         if self.good_checks == 0 {
             self.good_since = at;
         }
         self.good_checks += 1;
-        let is_over = self.good_checks >= rule.good_checks;
-        is_over.then(|| self.end(self.good_since, Ending::Recovered, rule)).flatten()
+        let has_recovered = self.good_checks >= config.recovery_checks;
+        has_recovered.then(|| self.end_slowdown(self.good_since, SlowdownEndReason::Recovered, config)).flatten()
     }
 
-    fn end(&mut self, at: i64, ending: Ending, rule: &Rule) -> Option<Slowdown> {
-        let open = self.slow_since.zip(self.band());
-        let slowdown = open.map(|(since, band)| {
-            Slowdown::new(Timestamp::from_millis(since), band, &self.worst(rule))
+    fn end_slowdown(&mut self, at: i64, ending: SlowdownEndReason, config: &DetectorConfig) -> Option<Slowdown> {
+        let ongoing = self.slow_since.zip(self.band());
+        let slowdown = ongoing.map(|(since, band)| {
+            Slowdown::new(Timestamp::from_millis(since), band, &self.peak_band(config))
         });
         self.peak = None;
         (self.slow, self.slow_since, self.good_checks) = (Vec::new(), None, 0);

@@ -12,8 +12,8 @@ mod sample;
 mod slowdown;
 
 pub use band::Band;
-pub use baseline::{Baseline, SeenCertificate, is_unusual};
+pub use baseline::{Baseline, ObservedCertificate, is_unusual};
 pub use detector::Detector;
-pub use rule::{FIRST_SAMPLES, Rule};
-pub use sample::{Phase, Sample, Timing, duration_us};
-pub use slowdown::{Ending, Slowdown};
+pub use rule::{MIN_SAMPLES, DetectorConfig};
+pub use sample::{Phase, Sample, Timing, duration};
+pub use slowdown::{SlowdownEndReason, Slowdown};

@@ -40,11 +40,11 @@ pub struct Sample {
 
 impl Sample {
     /// Extracts a sample from a result. Returns `None` for failures and confirmation checks.
-    pub fn of(row: &NewResult) -> Option<Self> {
+    pub fn from_result(row: &NewResult) -> Option<Self> {
         let is_success = [Outcome::Ok as i64, Outcome::Degraded as i64].contains(&row.outcome);
-        (is_success && row.burst_index == 0).then(|| Self {
-            at: row.due_us.floor_millis().as_millis(),
-            total: duration_us(row).as_micros(),
+        (is_success && row.confirmation_index == 0).then(|| Self {
+            at: row.due.floor_millis().as_millis(),
+            total: duration(row).as_micros(),
             phases: row.phases_us().map(|phase| phase.map_or(0, Micros::as_micros)).to_vec(),
         })
     }
@@ -56,19 +56,19 @@ pub struct Timing {
     /// When the check was due.
     pub due_at: Timestamp,
     /// The response time, or `None` if the check failed.
-    pub duration_us: Option<Micros>,
+    pub duration: Option<Micros>,
 }
 
 impl Timing {
     /// Creates a timing from the wire value of an `Outcome`. Returns `None` if the agent was unable
     /// or not permitted to run the check.
-    pub fn new(due_us: TimestampMicros, outcome: i64, duration_us: Micros) -> Option<Self> {
+    pub fn new(due: TimestampMicros, outcome: i64, duration: Micros) -> Option<Self> {
         let duration_us = match Outcome::try_from(i32::try_from(outcome).ok()?).ok()? {
-            Outcome::Ok | Outcome::Degraded => Some(duration_us),
+            Outcome::Ok | Outcome::Degraded => Some(duration),
             Outcome::Fail => None,
             _ => return None,
         };
-        Some(Self { due_at: due_us.floor_millis(), duration_us })
+        Some(Self { due_at: due.floor_millis(), duration: duration_us })
     }
 }
 
@@ -76,7 +76,7 @@ impl Timing {
 ///
 /// This is the sum of the check's phases where available, which excludes delays on a busy agent and
 /// the pauses between pings.
-pub fn duration_us(row: &NewResult) -> Micros {
+pub fn duration(row: &NewResult) -> Micros {
     let phases = row.phases_us().into_iter().flatten().reduce(Micros::saturating_add);
-    phases.unwrap_or(row.ended_us - row.started_us)
+    phases.unwrap_or(row.ended - row.started)
 }

@@ -2,13 +2,13 @@
 
 use super::{Band, Phase};
 use crate::time::{Micros, Timestamp};
-use crate::time_text::latency;
+use crate::time_text::format_latency;
 use crate::words::words;
 use strum::VariantArray;
 
 /// Why a slowdown ended.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
-pub enum Ending {
+pub enum SlowdownEndReason {
     Recovered,
     /// Checks stopped succeeding, or the monitor's target changed.
     Interrupted,
@@ -18,7 +18,7 @@ pub enum Ending {
     Replaced,
 }
 words!(
-    Ending,
+    SlowdownEndReason,
     "end of a slowdown",
     Recovered = "recovered",
     Interrupted = "interrupted",
@@ -30,11 +30,11 @@ words!(
 #[derive(Debug, Clone, PartialEq)]
 pub struct Slowdown {
     pub started_at: Timestamp,
-    pub end: Option<(Timestamp, Ending)>,
+    pub end: Option<(Timestamp, SlowdownEndReason)>,
     /// The phase that accounts for at least half of the increase, if any.
     pub phase: Option<Phase>,
     /// The normal duration of `phase`, or of the whole check if `phase` is `None`.
-    pub usual: Micros,
+    pub baseline: Micros,
     pub observed: Micros,
     /// Ratio of the whole check's response time to its baseline.
     pub factor: f64,
@@ -43,17 +43,17 @@ pub struct Slowdown {
 impl Slowdown {
     pub(super) fn new(started_at: Timestamp, band: &Band, slow: &Band) -> Self {
         let phases = Phase::VARIANTS.iter().zip(band.phases.iter().zip(&slow.phases));
-        let (phase, usual, observed) = phases
-            .map(|(phase, (usual, observed))| (Some(*phase), *usual, *observed))
-            .max_by_key(|(_, usual, observed)| observed - usual)
-            .filter(|(_, usual, observed)| 2 * (observed - usual) >= slow.median - band.median)
+        let (phase, baseline, observed) = phases
+            .map(|(phase, (baseline, observed))| (Some(*phase), *baseline, *observed))
+            .max_by_key(|(_, baseline, observed)| observed - baseline)
+            .filter(|(_, baseline, observed)| 2 * (observed - baseline) >= slow.median - band.median)
             .unwrap_or((None, band.median, slow.median));
         let factor = slow.median as f64 / band.median.max(1) as f64;
         Self {
             started_at,
             end: None,
             phase,
-            usual: Micros::from_micros(usual),
+            baseline: Micros::from_micros(baseline),
             observed: Micros::from_micros(observed),
             factor,
         }
@@ -70,6 +70,6 @@ impl Slowdown {
             None => "The check",
         };
         let verb = if self.end.is_some() { "took" } else { "takes" };
-        format!("{subject} {verb} {} instead of {}", latency(self.observed), latency(self.usual))
+        format!("{subject} {verb} {} instead of {}", format_latency(self.observed), format_latency(self.baseline))
     }
 }

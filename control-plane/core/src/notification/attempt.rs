@@ -5,7 +5,7 @@
 //! Permanent SMTP errors are retried too, but only for ten minutes, because a relay that is still
 //! being set up rejects everything.
 
-use super::limits::PERMANENT_ATTEMPTS;
+use super::limits::MAX_REJECTED_ATTEMPTS;
 use crate::time::{TimeDelta, Timestamp};
 use hyperverge_protocol::backoff;
 use rand::Rng;
@@ -17,15 +17,15 @@ pub enum AttemptResult {
     /// The receiver accepted the message.
     Accepted,
     /// The receiver definitely didn't accept the message, but a retry may succeed.
-    Failed { why: String, retry_after: Option<Duration> },
+    Failed { error: String, retry_after: Option<Duration> },
     /// The receiver rejected the message with a permanent error, such as SMTP 5xx.
-    Rejected { why: String },
+    Rejected { error: String },
     /// The provider asked us not to retry, or reported that the message can't reach anyone.
-    Undeliverable { why: String },
+    Undeliverable { error: String },
     /// The receiver no longer exists (HTTP 410), so no further messages may be sent to it.
-    Gone { why: String },
+    Gone { error: String },
     /// The message was sent, but its receipt wasn't confirmed.
-    Unknown { why: String },
+    Unknown { error: String },
 }
 
 impl AttemptResult {
@@ -33,30 +33,30 @@ impl AttemptResult {
     pub fn error(&self) -> Option<&str> {
         match self {
             Self::Accepted => None,
-            Self::Failed { why, .. }
-            | Self::Rejected { why }
-            | Self::Undeliverable { why }
-            | Self::Gone { why }
-            | Self::Unknown { why } => Some(why),
+            Self::Failed { error, .. }
+            | Self::Rejected { error }
+            | Self::Undeliverable { error }
+            | Self::Gone { error }
+            | Self::Unknown { error } => Some(error),
         }
     }
 }
 
 /// What happens to the delivery next.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
-pub enum Next {
+pub enum NextStep {
     Delivered,
     /// Retry the delivery at the given time.
     RetryAt(Timestamp),
     /// All attempts have failed. The delivery remains a dead letter until a user resends or
     /// discards it.
-    Dead,
+    DeadLetter,
 }
 
 /// The updates to apply after a delivery attempt.
 #[derive(Debug, Clone, PartialEq, Eq)]
-pub struct AfterAttempt {
-    pub next: Next,
+pub struct DeliveryUpdate {
+    pub next: NextStep,
     /// Whether this or an earlier attempt may have been received without confirmation. If so, the
     /// delivery is never merged into a later one until it has been accepted.
     pub outcome_unknown: bool,
@@ -65,52 +65,52 @@ pub struct AfterAttempt {
     /// Whether to disable the channel, with `error` as the reason.
     pub disable_channel: bool,
     /// How long to pause all deliveries to the channel, if the receiver asked us to back off.
-    pub quiet: Option<Duration>,
+    pub channel_pause: Option<Duration>,
 }
 
 /// Decides what to do after attempt number `attempts` (starting at 1) finished at `now`.
-pub fn after_attempt(
+pub fn plan_after_attempt(
     attempts: u32,
     was_unknown: bool,
     result: AttemptResult,
     now: Timestamp,
     rng: &mut impl Rng,
-) -> AfterAttempt {
-    let mut retry = |asked: Option<Duration>| {
-        backoff::delivery_delay(attempts, asked, rng).map_or(Next::Dead, |delay| {
-            Next::RetryAt(now.saturating_add(TimeDelta::from_std(delay)))
+) -> DeliveryUpdate {
+    let mut retry = |retry_after: Option<Duration>| {
+        backoff::delivery_delay(attempts, retry_after, rng).map_or(NextStep::DeadLetter, |delay| {
+            NextStep::RetryAt(now.saturating_add(TimeDelta::from_std(delay)))
         })
     };
-    let failed = |next, why| AfterAttempt {
+    let failed = |next, error| DeliveryUpdate {
         next,
         outcome_unknown: was_unknown,
-        error: Some(why),
+        error: Some(error),
         disable_channel: false,
-        quiet: None,
+        channel_pause: None,
     };
 
     match result {
-        AttemptResult::Accepted => AfterAttempt {
-            next: Next::Delivered,
+        AttemptResult::Accepted => DeliveryUpdate {
+            next: NextStep::Delivered,
             outcome_unknown: false,
             error: None,
             disable_channel: false,
-            quiet: None,
+            channel_pause: None,
         },
-        AttemptResult::Failed { why, retry_after } => AfterAttempt {
-            quiet: retry_after.map(|asked| asked.min(backoff::RETRY_AFTER_MAX)),
-            ..failed(retry(retry_after), why)
+        AttemptResult::Failed { error, retry_after } => DeliveryUpdate {
+            channel_pause: retry_after.map(|delay| delay.min(backoff::RETRY_AFTER_MAX)),
+            ..failed(retry(retry_after), error)
         },
-        AttemptResult::Rejected { why } if attempts >= PERMANENT_ATTEMPTS => {
-            failed(Next::Dead, why)
+        AttemptResult::Rejected { error } if attempts >= MAX_REJECTED_ATTEMPTS => {
+            failed(NextStep::DeadLetter, error)
         }
-        AttemptResult::Rejected { why } => failed(retry(None), why),
-        AttemptResult::Undeliverable { why } => failed(Next::Dead, why),
-        AttemptResult::Gone { why } => {
-            AfterAttempt { disable_channel: true, ..failed(Next::Dead, why) }
+        AttemptResult::Rejected { error } => failed(retry(None), error),
+        AttemptResult::Undeliverable { error } => failed(NextStep::DeadLetter, error),
+        AttemptResult::Gone { error } => {
+            DeliveryUpdate { disable_channel: true, ..failed(NextStep::DeadLetter, error) }
         }
-        AttemptResult::Unknown { why } => {
-            AfterAttempt { outcome_unknown: true, ..failed(retry(None), why) }
+        AttemptResult::Unknown { error } => {
+            DeliveryUpdate { outcome_unknown: true, ..failed(retry(None), error) }
         }
     }
 }
@@ -123,42 +123,42 @@ mod tests {
     use rand::SeedableRng;
     use rand::rngs::StdRng;
 
-    fn results() -> impl Strategy<Value = AttemptResult> {
-        let why = || "why".to_owned();
+    fn arb_attempt_result() -> impl Strategy<Value = AttemptResult> {
+        let error = || "why".to_owned();
         prop_oneof![
             Just(AttemptResult::Accepted),
-            proptest::option::of(0u64..100_000).prop_map(move |asked| AttemptResult::Failed {
-                why: why(),
-                retry_after: asked.map(Duration::from_secs),
+            proptest::option::of(0u64..100_000).prop_map(move |seconds| AttemptResult::Failed {
+                error: error(),
+                retry_after: seconds.map(Duration::from_secs),
             }),
-            Just(AttemptResult::Rejected { why: why() }),
-            Just(AttemptResult::Gone { why: why() }),
-            Just(AttemptResult::Unknown { why: why() }),
+            Just(AttemptResult::Rejected { error: error() }),
+            Just(AttemptResult::Gone { error: error() }),
+            Just(AttemptResult::Unknown { error: error() }),
         ]
     }
 
     proptest! {
         #[test]
-        fn any_row_of_results_ends_and_only_acceptance_counts_as_delivered(
-            script in proptest::collection::vec(results(), 1..200), seed: u64,
+        fn retries_terminate_and_only_acceptance_delivers(
+            script in proptest::collection::vec(arb_attempt_result(), 1..200), seed: u64,
         ) {
             let mut rng = StdRng::seed_from_u64(seed);
             let (mut now, mut unknown, mut ended) = (0, false, None);
             for (index, result) in script.iter().cycle().take(200).enumerate() {
                 let attempts = u32::try_from(index).unwrap() + 1;
-                let after = after_attempt(attempts, unknown, result.clone(), ts(now), &mut rng);
+                let update = plan_after_attempt(attempts, unknown, result.clone(), ts(now), &mut rng);
                 let accepted = *result == AttemptResult::Accepted;
-                prop_assert_eq!(after.next == Next::Delivered, accepted);
-                prop_assert_eq!(after.error.is_none(), accepted);
-                prop_assert_eq!(after.disable_channel, matches!(result, AttemptResult::Gone { .. }));
+                prop_assert_eq!(update.next == NextStep::Delivered, accepted);
+                prop_assert_eq!(update.error.is_none(), accepted);
+                prop_assert_eq!(update.disable_channel, matches!(result, AttemptResult::Gone { .. }));
                 if !accepted {
                     let may_have_arrived =
-                        script.iter().cycle().take(index + 1).any(|r| matches!(r, AttemptResult::Unknown { .. }));
-                    prop_assert_eq!(after.outcome_unknown, may_have_arrived);
+                        script.iter().cycle().take(index + 1).any(|attempt| matches!(attempt, AttemptResult::Unknown { .. }));
+                    prop_assert_eq!(update.outcome_unknown, may_have_arrived);
                 }
-                unknown = after.outcome_unknown;
-                match after.next {
-                    Next::RetryAt(at) => {
+                unknown = update.outcome_unknown;
+                match update.next {
+                    NextStep::RetryAt(at) => {
                         prop_assert!(
                             at >= ts(now + 5_000),
                             "never sooner than the schedule begins"
@@ -172,29 +172,29 @@ mod tests {
         }
 
         #[test]
-        fn an_asked_wait_is_honoured_up_to_an_hour(attempts in 1u32..20, asked in 0u64..20_000, seed: u64) {
+        fn retry_after_is_honoured_up_to_one_hour(attempts in 1u32..20, retry_after_secs in 0u64..20_000, seed: u64) {
             let mut rng = StdRng::seed_from_u64(seed);
             let result = AttemptResult::Failed {
-                why: "429".into(),
-                retry_after: Some(Duration::from_secs(asked)),
+                error: "429".into(),
+                retry_after: Some(Duration::from_secs(retry_after_secs)),
             };
-            let after = after_attempt(attempts, false, result, ts(0), &mut rng);
-            let Next::RetryAt(at) = after.next else { return Err(TestCaseError::fail("ended")) };
-            prop_assert!(at >= ts(i64::try_from(asked.min(3_600)).unwrap() * 1_000));
-            prop_assert_eq!(after.quiet, Some(Duration::from_secs(asked.min(3_600))));
+            let update = plan_after_attempt(attempts, false, result, ts(0), &mut rng);
+            let NextStep::RetryAt(at) = update.next else { return Err(TestCaseError::fail("ended")) };
+            prop_assert!(at >= ts(i64::try_from(retry_after_secs.min(3_600)).unwrap() * 1_000));
+            prop_assert_eq!(update.channel_pause, Some(Duration::from_secs(retry_after_secs.min(3_600))));
         }
     }
 
     #[test]
-    fn a_permanent_refusal_is_retried_for_about_ten_minutes() {
+    fn permanent_rejection_is_retried_for_ten_minutes() {
         let mut rng = StdRng::seed_from_u64(1);
         let mut now = 0;
         for attempts in 1.. {
-            let result = AttemptResult::Rejected { why: "550".into() };
-            match after_attempt(attempts, false, result, ts(now), &mut rng).next {
-                Next::RetryAt(at) => now = at.as_millis(),
+            let result = AttemptResult::Rejected { error: "550".into() };
+            match plan_after_attempt(attempts, false, result, ts(now), &mut rng).next {
+                NextStep::RetryAt(at) => now = at.as_millis(),
                 next => {
-                    assert_eq!(next, Next::Dead);
+                    assert_eq!(next, NextStep::DeadLetter);
                     break;
                 }
             }

@@ -7,12 +7,12 @@ use super::labels::Labels;
 use super::name_changes::NameChanges;
 use super::suppression::Matchers;
 use crate::time::Timestamp;
-use crate::uptime::{joined, overlap};
+use crate::uptime::{merge_ranges, intersection};
 use std::ops::Range;
 
 /// The name and labels that a monitor had from a given time onwards.
 #[derive(Debug, Clone, PartialEq, Eq)]
-pub struct Identity {
+pub struct MonitorIdentity {
     /// When this name and these labels took effect.
     pub since: Timestamp,
     pub name: String,
@@ -28,46 +28,46 @@ pub struct Coverage {
 
 impl Coverage {
     /// Splits a suppression's active `times` within `range` wherever its monitor names changed.
-    pub fn of(
-        present: &Matchers,
+    pub fn from_suppression(
+        current: &Matchers,
         changes: &NameChanges,
         times: &[Range<Timestamp>],
         range: &Range<Timestamp>,
     ) -> Vec<Self> {
-        let periods = changes.periods(present, range).into_iter();
-        let all = periods
-            .map(|(period, matchers)| Self { matchers, times: within(times, &period).collect() });
-        all.filter(|coverage| !coverage.times.is_empty()).collect()
+        let periods = changes.periods(current, range).into_iter();
+        let coverages = periods
+            .map(|(period, matchers)| Self { matchers, times: clip_to_range(times, &period).collect() });
+        coverages.filter(|coverage| !coverage.times.is_empty()).collect()
     }
 }
 
 /// Returns the sorted, non-overlapping periods during which a monitor was covered. `identities`
 /// must be in chronological order.
-pub fn covered(coverage: &[Coverage], identities: &[Identity]) -> Vec<Range<Timestamp>> {
+pub fn covered_periods(coverage: &[Coverage], identities: &[MonitorIdentity]) -> Vec<Range<Timestamp>> {
     let mut times = Vec::new();
-    for (period, identity) in periods(identities) {
-        for one in coverage {
-            if one.matchers.take_monitor(&identity.name, &identity.labels) {
-                times.extend(within(&one.times, &period));
+    for (period, identity) in identity_periods(identities) {
+        for entry in coverage {
+            if entry.matchers.matches_monitor(&identity.name, &identity.labels) {
+                times.extend(clip_to_range(&entry.times, &period));
             }
         }
     }
-    joined(times)
+    merge_ranges(times)
 }
 
 /// Pairs each identity with the period in which it applied. The first identity also covers all
 /// earlier times.
-pub fn periods(identities: &[Identity]) -> impl Iterator<Item = (Range<Timestamp>, &Identity)> {
-    identities.iter().enumerate().map(|(place, identity)| {
-        let since = if place == 0 { Timestamp::MIN } else { identity.since };
-        (since..identities.get(place + 1).map_or(Timestamp::MAX, |next| next.since), identity)
+pub fn identity_periods(identities: &[MonitorIdentity]) -> impl Iterator<Item = (Range<Timestamp>, &MonitorIdentity)> {
+    identities.iter().enumerate().map(|(index, identity)| {
+        let since = if index == 0 { Timestamp::MIN } else { identity.since };
+        (since..identities.get(index + 1).map_or(Timestamp::MAX, |next| next.since), identity)
     })
 }
 
-fn within(
+fn clip_to_range(
     times: &[Range<Timestamp>],
     range: &Range<Timestamp>,
 ) -> impl Iterator<Item = Range<Timestamp>> {
-    let cut = times.iter().map(|time| overlap(time, range));
-    cut.filter(|time| !time.is_empty())
+    let clipped = times.iter().map(|time| intersection(time, range));
+    clipped.filter(|time| !time.is_empty())
 }

@@ -1,8 +1,8 @@
 //! Escalation and reminder settings for unacknowledged incidents. They are applied in
 //! `paging/alerts/`.
 
-use super::limits::{ESCALATION_STEPS, FOLLOW_UP_LONGEST, REMINDER_SHORTEST};
-use super::route::check_channels;
+use super::limits::{MAX_ESCALATION_STEPS, MAX_FOLLOW_UP_DELAY, MIN_REMINDER_INTERVAL};
+use super::route::validate_channel_names;
 use crate::time::TimeDelta;
 use hyperverge_protocol::duration::Span;
 use hyperverge_protocol::names::slugs;
@@ -24,39 +24,39 @@ pub struct EscalationStep {
 
 impl EscalationStep {
     /// Returns the delay between the first notification and this step.
-    pub fn after_ms(&self) -> TimeDelta {
+    pub fn after(&self) -> TimeDelta {
         TimeDelta::from_std(self.after.0)
     }
 }
 
 /// Validates a route's escalation steps and returns all errors.
-pub(super) fn check(steps: &[EscalationStep]) -> Vec<FieldProblem> {
-    if steps.len() > ESCALATION_STEPS {
+pub(super) fn validate(steps: &[EscalationStep]) -> Vec<FieldProblem> {
+    if steps.len() > MAX_ESCALATION_STEPS {
         return vec![FieldProblem::new(
             "escalate",
-            format!("must be at most {ESCALATION_STEPS} steps"),
+            format!("must be at most {MAX_ESCALATION_STEPS} steps"),
         )];
     }
 
     let mut problems = Vec::new();
     for (index, step) in steps.iter().enumerate() {
-        let rule = if step.after.0.is_zero() || step.after > FOLLOW_UP_LONGEST {
+        let error = if step.after.0.is_zero() || step.after > MAX_FOLLOW_UP_DELAY {
             Some("must be more than 0s and at most 7d")
         } else {
-            let is_early = steps[..index].iter().any(|before| before.after >= step.after);
-            is_early.then_some(
+            let is_out_of_order = steps[..index].iter().any(|earlier| earlier.after >= step.after);
+            is_out_of_order.then_some(
                 "must be later than the steps before: each counts from the first notification",
             )
         };
         problems
-            .extend(rule.map(|rule| FieldProblem::new(format!("escalate[{index}].after"), rule)));
-        problems.extend(check_channels(&step.channels, &format!("escalate[{index}].channels")));
+            .extend(error.map(|message| FieldProblem::new(format!("escalate[{index}].after"), message)));
+        problems.extend(validate_channel_names(&step.channels, &format!("escalate[{index}].channels")));
     }
     problems
 }
 
 /// Validates a channel's `remind_every` interval.
-pub fn check_reminder(every: Span) -> Option<FieldProblem> {
-    let fits = (REMINDER_SHORTEST..=FOLLOW_UP_LONGEST).contains(&every);
-    (!fits).then(|| FieldProblem::new("remind_every", "must be 1m to 7d, or null for no reminders"))
+pub fn validate_reminder_interval(interval: Span) -> Option<FieldProblem> {
+    let is_in_range = (MIN_REMINDER_INTERVAL..=MAX_FOLLOW_UP_DELAY).contains(&interval);
+    (!is_in_range).then(|| FieldProblem::new("remind_every", "must be 1m to 7d, or null for no reminders"))
 }

@@ -3,37 +3,37 @@
 //! An SMS contains nothing else, so the headline must say enough for the recipient to decide
 //! whether to act. Its counts and names reflect the time of the notification.
 
-use super::message::clean;
-use super::reasons::seen_by;
+use super::message::sanitise_line;
+use super::reasons::summarise_cause;
 use super::{Notice, NoticeGroup, NoticeKind};
-use crate::correlation::SILENT;
-use crate::heartbeat::JOB;
-use crate::time_text::elapsed;
+use crate::correlation::AGENT_OFFLINE;
+use crate::heartbeat::JOB_REGION_NAME;
+use crate::time_text::format_elapsed;
 
 /// Maximum number of group members listed in a headline.
-const NAMED: usize = 3;
+const MAX_LISTED_MEMBERS: usize = 3;
 
 /// Builds the headline for `notice`. `opening` is the notification that first told this recipient
 /// about the incident.
 pub(super) fn headline(notice: &Notice, opening: Option<&Notice>) -> String {
     let topic = match &notice.group {
         Some(group) => group_topic(group),
-        None => topic(described(notice, opening)),
+        None => topic(failure_notice(notice, opening)),
     };
-    let still = if notice.kind == NoticeKind::Reminder { "STILL " } else { "" };
+    let reminder_prefix = if notice.kind == NoticeKind::Reminder { "STILL " } else { "" };
     // All resolutions use the same tag, because email integrations rely on it to close alerts. Put
     // the reason after the tag instead.
-    let end = notice.ending().filter(|end| !end.is_recovery());
-    let end = end.map(|end| format!("{}: ", clean(&end.words()))).unwrap_or_default();
-    format!("[{still}{}] {end}{topic}", tag(notice))
+    let unrecovered = notice.ending().filter(|unrecovered| !unrecovered.is_recovery());
+    let end = unrecovered.map(|end| format!("{}: ", sanitise_line(&end.kind_label()))).unwrap_or_default();
+    format!("[{reminder_prefix}{}] {end}{topic}", status_tag(notice))
 }
 
 /// Returns the notice that describes the failure. For a resolution this is the opening notice,
 /// because the regions are healthy by then.
-pub(super) fn described<'a>(notice: &'a Notice, opening: Option<&'a Notice>) -> &'a Notice {
-    let is_same = |opening: &&Notice| opening.subject.id == notice.subject.id;
-    let is_single_end = notice.kind == NoticeKind::Resolved && notice.group.is_none();
-    if is_single_end { opening.filter(is_same).unwrap_or(notice) } else { notice }
+pub(super) fn failure_notice<'a>(notice: &'a Notice, opening: Option<&'a Notice>) -> &'a Notice {
+    let has_same_subject = |opening: &&Notice| opening.subject.id == notice.subject.id;
+    let is_ungrouped_resolution = notice.kind == NoticeKind::Resolved && notice.group.is_none();
+    if is_ungrouped_resolution { opening.filter(has_same_subject).unwrap_or(notice) } else { notice }
 }
 
 /// Returns the group's title and its first few failing members, such as
@@ -41,91 +41,91 @@ pub(super) fn described<'a>(notice: &'a Notice, opening: Option<&'a Notice>) -> 
 ///
 /// Only lists members whose resolution will be sent to this channel.
 fn group_topic(group: &NoticeGroup) -> String {
-    let failing = group.details.iter().filter(|it| it.resolved_at_ms.is_none() && !it.is_context);
+    let failing = group.details.iter().filter(|member| member.resolved_at.is_none() && !member.is_context_only);
     let mut names: Vec<&String> = failing.map(|member| &member.name).collect();
-    let (title, count) = (clean(&group.title), group.failing_count.unwrap_or(0));
+    let (title, count) = (sanitise_line(&group.title), group.failing_count.unwrap_or(0));
     // A dependency group needs no member list, because its title already names the failing parent.
     if names.is_empty()
         || count == 0
         || group
             .cause
             .strip_prefix("parent ")
-            .is_some_and(|it| group.members.iter().any(|name| name == it))
+            .is_some_and(|parent| group.members.iter().any(|name| name == parent))
     {
         return title;
     }
 
-    names.sort_by_key(|name| !group.news.contains(name));
-    let names: Vec<String> = names.into_iter().take(NAMED).map(|name| clean(name)).collect();
+    names.sort_by_key(|name| !group.new_members.contains(name));
+    let names: Vec<String> = names.into_iter().take(MAX_LISTED_MEMBERS).map(|name| sanitise_line(name)).collect();
     match count.saturating_sub(names.len()) {
         0 => format!("{title}: {}", names.join(", ")),
-        more => format!("{title}: {} and {more} more", names.join(", ")),
+        remaining => format!("{title}: {} and {remaining} more", names.join(", ")),
     }
 }
 
-fn tag(notice: &Notice) -> String {
+fn status_tag(notice: &Notice) -> String {
     match (notice.kind, notice.subject.kind.as_str(), notice.verdict.as_str()) {
         (NoticeKind::Resolved, ..) => "RESOLVED".to_owned(),
         (_, "monitor", "unknown") => "NO DATA".to_owned(),
-        (_, "monitor", verdict) => clean(verdict).to_uppercase(),
+        (_, "monitor", verdict) => sanitise_line(verdict).to_uppercase(),
         (_, "objective", _) => "ERROR BUDGET".to_owned(),
         (_, "latency", _) => "SLOW".to_owned(),
-        _ if notice.cause.as_deref() == Some(SILENT) => "OFFLINE".to_owned(),
+        _ if notice.cause.as_deref() == Some(AGENT_OFFLINE) => "OFFLINE".to_owned(),
         _ => "WARNING".to_owned(),
     }
 }
 
 fn topic(notice: &Notice) -> String {
-    let name = clean(notice.title.as_ref().unwrap_or(&notice.subject.name));
+    let name = sanitise_line(notice.title.as_ref().unwrap_or(&notice.subject.name));
     if notice.subject.kind != "monitor" {
         // Append the cause for the generic WARNING tag. Tags such as OFFLINE already say what is
         // wrong.
-        let is_vague = notice.kind != NoticeKind::Resolved && tag(notice) == "WARNING";
-        let cause = why(notice).filter(|_| is_vague).map(|cause| format!(": {cause}"));
-        return subject(notice) + &cause.unwrap_or_default();
+        let is_generic_tag = notice.kind != NoticeKind::Resolved && status_tag(notice) == "WARNING";
+        let cause = describe_cause(notice).filter(|_| is_generic_tag).map(|cause| format!(": {cause}"));
+        return describe_subject(notice) + &cause.unwrap_or_default();
     }
 
-    let parts: Vec<String> = [why(notice), extent(notice)].into_iter().flatten().collect();
+    let parts: Vec<String> = [describe_cause(notice), describe_extent(notice)].into_iter().flatten().collect();
     match parts.is_empty() {
-        true => clean(&notice.summary),
+        true => sanitise_line(&notice.summary),
         false => format!("{name}: {}", parts.join(", ")),
     }
 }
 
 /// Describes the incident's subject, for example `region eu-west`.
-pub(super) fn subject(notice: &Notice) -> String {
-    let name = clean(notice.title.as_ref().unwrap_or(&notice.subject.name));
+pub(super) fn describe_subject(notice: &Notice) -> String {
+    let name = sanitise_line(notice.title.as_ref().unwrap_or(&notice.subject.name));
     match notice.subject.kind.as_str() {
         "latency" => format!("checks from {name}"),
-        kind => format!("{} {name}", clean(kind)),
+        kind => format!("{} {name}", sanitise_line(kind)),
     }
 }
 
 /// Returns a short description of the failure, such as `answers 500`.
-pub(super) fn why(notice: &Notice) -> Option<String> {
-    seen_by(notice.cause.as_deref(), &notice.regions).map(|seen| clean(&seen))
+pub(super) fn describe_cause(notice: &Notice) -> Option<String> {
+    summarise_cause(notice.cause.as_deref(), &notice.regions).map(|description| sanitise_line(&description))
 }
 
 /// Describes how many regions are failing, for example `2 of 3 regions`. Returns `None` if regions
 /// don't apply.
-pub(super) fn extent(notice: &Notice) -> Option<String> {
-    let fails = |state: &str| match notice.verdict.as_str() {
+pub(super) fn describe_extent(notice: &Notice) -> Option<String> {
+    let is_failing = |state: &str| match notice.verdict.as_str() {
         "unknown" => state == "unknown",
         "degraded" => state == "down" || state == "degraded",
         _ => state == "down",
     };
-    let failing = notice.regions.iter().filter(|region| fails(&region.state)).count();
-    let all = notice.regions.len();
-    if notice.regions.iter().any(|region| region.region == JOB) {
+    let failing = notice.regions.iter().filter(|region| is_failing(&region.state)).count();
+    let total = notice.regions.len();
+    if notice.regions.iter().any(|region| region.region == JOB_REGION_NAME) {
         return None;
     }
 
-    let noun = if all == 1 { "region" } else { "regions" };
-    (notice.subject.kind == "monitor" && failing > 0).then(|| format!("{failing} of {all} {noun}"))
+    let noun = if total == 1 { "region" } else { "regions" };
+    (notice.subject.kind == "monitor" && failing > 0).then(|| format!("{failing} of {total} {noun}"))
 }
 
 /// Formats how long the target was down, if known.
-pub(super) fn lasted(notice: &Notice) -> Option<String> {
-    let (since, until) = super::message::span(notice);
-    Some(elapsed(until?.saturating_since(since)))
+pub(super) fn format_downtime(notice: &Notice) -> Option<String> {
+    let (since, until) = super::message::outage_span(notice);
+    Some(format_elapsed(until?.saturating_since(since)))
 }

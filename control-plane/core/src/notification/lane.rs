@@ -33,7 +33,7 @@ pub enum DeliveryState {
 #[error("`{0}` is not a state of a delivery")]
 pub struct UnknownDeliveryState(pub String);
 
-const STATES: [(DeliveryState, &str); 5] = [
+const STATE_NAMES: [(DeliveryState, &str); 5] = [
     (DeliveryState::Pending, "pending"),
     (DeliveryState::Delivered, "delivered"),
     (DeliveryState::Dead, "dead"),
@@ -44,15 +44,15 @@ const STATES: [(DeliveryState, &str); 5] = [
 impl std::str::FromStr for DeliveryState {
     type Err = UnknownDeliveryState;
 
-    fn from_str(word: &str) -> Result<Self, Self::Err> {
-        let found = STATES.iter().find(|(_, name)| *name == word);
-        found.map(|(state, _)| *state).ok_or_else(|| UnknownDeliveryState(word.to_owned()))
+    fn from_str(text: &str) -> Result<Self, Self::Err> {
+        let entry = STATE_NAMES.iter().find(|(_, name)| *name == text);
+        entry.map(|(state, _)| *state).ok_or_else(|| UnknownDeliveryState(text.to_owned()))
     }
 }
 
 impl std::fmt::Display for DeliveryState {
     fn fmt(&self, f: &mut std::fmt::Formatter<'_>) -> std::fmt::Result {
-        let name = STATES.iter().find(|(state, _)| state == self).map_or("", |(_, name)| name);
+        let name = STATE_NAMES.iter().find(|(state, _)| state == self).map_or("", |(_, name)| name);
         f.write_str(name)
     }
 }
@@ -74,7 +74,7 @@ pub struct LaneRow {
 }
 
 impl LaneRow {
-    fn waits(&self) -> bool {
+    fn is_queued(&self) -> bool {
         self.state == DeliveryState::Pending && !self.replayed
     }
 
@@ -104,41 +104,41 @@ pub struct LanePlan {
 
 /// Chooses which delivery in a lane to send now. `rows` may be in any order.
 pub fn plan_lane(rows: &[LaneRow], now: Timestamp) -> LanePlan {
-    let mut waiting: Vec<&LaneRow> = rows.iter().filter(|row| row.waits()).collect();
-    waiting.sort_by_key(|row| row.event_number);
-    let Some((last, earlier)) = waiting.split_last() else { return LanePlan::default() };
-    if waiting.iter().any(|row| row.leased) {
+    let mut queued: Vec<&LaneRow> = rows.iter().filter(|row| row.is_queued()).collect();
+    queued.sort_by_key(|row| row.event_number);
+    let Some((last, earlier)) = queued.split_last() else { return LanePlan::default() };
+    if queued.iter().any(|row| row.leased) {
         return LanePlan::default();
     }
 
-    let collapses = last.kind == NoticeKind::Resolved
+    let can_collapse = last.kind == NoticeKind::Resolved
         && last.attempts == 0
         && earlier.iter().all(|row| !row.outcome_unknown);
-    let (first, supersede): (&LaneRow, Vec<DeliveryId>) = if collapses && last.next_at <= now {
+    let (next, supersede): (&LaneRow, Vec<DeliveryId>) = if can_collapse && last.next_at <= now {
         (last, earlier.iter().map(|row| row.id).collect())
     } else {
         (earlier.first().unwrap_or(last), Vec::new())
     };
-    if first.next_at > now {
+    if next.next_at > now {
         return LanePlan::default();
     }
 
     LanePlan {
-        opening_included: tells_the_opening(first, rows, &supersede),
+        opening_included: should_include_opening(next, rows, &supersede),
         supersede,
-        send: Some(first.id),
+        send: Some(next.id),
     }
 }
 
 /// Returns `true` if `next` is a resolution and the recipient has received no opening. This is only
 /// decided before the first attempt, so that retries have the same content.
-fn tells_the_opening(first: &LaneRow, rows: &[LaneRow], superseded: &[DeliveryId]) -> bool {
+fn should_include_opening(next: &LaneRow, rows: &[LaneRow], superseded: &[DeliveryId]) -> bool {
     // Treat reminders as openings, because after many reminders the real opening is no longer among
     // the loaded rows.
     let mut openings =
         rows.iter().filter(|row| matches!(row.kind, NoticeKind::Opened | NoticeKind::Reminder));
-    first.kind == NoticeKind::Resolved
-        && first.attempts == 0
+    next.kind == NoticeKind::Resolved
+        && next.attempts == 0
         && openings.all(|row| superseded.contains(&row.id) || row.never_arrived())
 }
 
@@ -182,7 +182,7 @@ mod tests {
     }
 
     #[test]
-    fn an_opening_that_may_have_arrived_goes_first_and_alone() {
+    fn possibly_delivered_opening_is_not_superseded() {
         let unknown =
             LaneRow { attempts: 1, outcome_unknown: true, next_at: ts(60_000), ..opened() };
         assert_eq!(plan_lane(&[unknown.clone(), resolved()], ts(10)), LanePlan::default());
@@ -191,13 +191,13 @@ mod tests {
     }
 
     #[test]
-    fn while_one_is_being_sent_the_lane_waits() {
+    fn leased_delivery_blocks_later_deliveries() {
         let sending = LaneRow { leased: true, attempts: 1, outcome_unknown: true, ..opened() };
         assert_eq!(plan_lane(&[sending, resolved()], ts(10)), LanePlan::default());
     }
 
     #[test]
-    fn a_dead_opening_blocks_nothing_and_the_end_tells_it_unless_it_may_have_arrived() {
+    fn resolution_includes_dead_opening_unless_possibly_delivered() {
         for (outcome_unknown, included) in [(false, true), (true, false)] {
             let dead =
                 LaneRow { state: DeliveryState::Dead, attempts: 22, outcome_unknown, ..opened() };
@@ -207,14 +207,14 @@ mod tests {
     }
 
     #[test]
-    fn a_replayed_letter_holds_nobody_up_and_is_not_swallowed() {
+    fn resent_dead_letter_neither_blocks_nor_is_superseded() {
         let replayed = LaneRow { replayed: true, next_at: ts(99_999), ..opened() };
         let plan = plan_lane(&[replayed, resolved()], ts(10));
         assert_eq!((plan.send, plan.supersede.len()), (Some(resolved().id), 0));
     }
 
-    fn rows() -> impl Strategy<Value = Vec<LaneRow>> {
-        let one = (
+    fn arb_rows() -> impl Strategy<Value = Vec<LaneRow>> {
+        let row_fields = (
             prop_oneof![
                 3 => Just(DeliveryState::Pending),
                 1 => Just(DeliveryState::Delivered),
@@ -227,10 +227,10 @@ mod tests {
             proptest::bool::weighted(0.3),
             proptest::bool::weighted(0.1),
         );
-        (proptest::collection::vec(one, 1..6), any::<bool>()).prop_map(|(facts, ends)| {
-            let last = facts.len();
+        (proptest::collection::vec(row_fields, 1..6), any::<bool>()).prop_map(|(fields, is_resolved)| {
+            let last = fields.len();
             let number = |index: usize| i64::try_from(index).unwrap() + 1;
-            facts
+            fields
                 .into_iter()
                 .enumerate()
                 .map(|(index, (state, attempts, next_at, leased, unknown, replayed))| LaneRow {
@@ -244,7 +244,7 @@ mod tests {
                         number(index),
                         match index {
                             0 => NoticeKind::Opened,
-                            _ if ends && index + 1 == last => NoticeKind::Resolved,
+                            _ if is_resolved && index + 1 == last => NoticeKind::Resolved,
                             _ => NoticeKind::Widened,
                         },
                     )
@@ -255,13 +255,13 @@ mod tests {
 
     proptest! {
         #[test]
-        fn the_order_holds_and_nothing_that_may_have_arrived_is_swallowed(rows in rows(), now in 0i64..120) {
+        fn plan_preserves_order_and_possibly_delivered_rows(rows in arb_rows(), now in 0i64..120) {
             let plan = plan_lane(&rows, ts(now));
             let find = |id: DeliveryId| rows.iter().find(|row| row.id == id).expect("one of them");
             for id in &plan.supersede {
-                let swallowed = find(*id);
-                prop_assert!(!swallowed.outcome_unknown && !swallowed.leased);
-                prop_assert_eq!(swallowed.state, DeliveryState::Pending);
+                let superseded = find(*id);
+                prop_assert!(!superseded.outcome_unknown && !superseded.leased);
+                prop_assert_eq!(superseded.state, DeliveryState::Pending);
                 prop_assert!(plan.send.is_some(), "swallowed only by one that goes");
             }
             if let Some(id) = plan.send {
@@ -269,7 +269,7 @@ mod tests {
                 prop_assert!(
                     sent.state == DeliveryState::Pending && !sent.leased && sent.next_at <= ts(now)
                 );
-                for earlier in rows.iter().filter(|row| row.waits() && row.event_number < sent.event_number) {
+                for earlier in rows.iter().filter(|row| row.is_queued() && row.event_number < sent.event_number) {
                     prop_assert!(plan.supersede.contains(&earlier.id));
                 }
                 prop_assert!(plan.supersede.is_empty() || sent.kind == NoticeKind::Resolved);
@@ -280,7 +280,7 @@ mod tests {
         }
 
         #[test]
-        fn a_lane_always_comes_to_its_end(rows in rows()) {
+        fn delivery_queue_eventually_drains(rows in arb_rows()) {
             // If every delivery succeeds and every lease expires, nothing should stay queued.
             let mut rows = rows;
             for _ in 0..=rows.len() {
@@ -295,7 +295,7 @@ mod tests {
                     }
                 }
             }
-            prop_assert!(!rows.iter().any(LaneRow::waits));
+            prop_assert!(!rows.iter().any(LaneRow::is_queued));
         }
     }
 }

@@ -4,101 +4,101 @@ use crate::time::TimeDelta;
 use hyperverge_protocol::duration::Span;
 
 /// Maximum number of recipients per email channel.
-pub const EMAIL_RECIPIENTS: usize = 20;
+pub const MAX_EMAIL_RECIPIENTS: usize = 20;
 /// Maximum length of an email address. RFC 5321 limits a path to 256 bytes, including its angle
 /// brackets.
-pub const EMAIL_BYTES: usize = 254;
+pub const MAX_EMAIL_BYTES: usize = 254;
 /// Maximum size of a webhook body. Standard Webhooks recommends staying under 20 KB.
-pub const WEBHOOK_BODY_BYTES: usize = 20_000;
+pub const MAX_WEBHOOK_BODY_BYTES: usize = 20_000;
 /// Maximum length of a Slack header block.
-pub const SLACK_HEADER_CHARS: usize = 150;
+pub const MAX_SLACK_HEADER_CHARS: usize = 150;
 /// Maximum length of a Slack text object other than a header.
-pub const SLACK_SECTION_CHARS: usize = 3_000;
+pub const MAX_SLACK_SECTION_CHARS: usize = 3_000;
 /// Maximum length of a Slack message's fallback text, as recommended by Slack.
-pub const SLACK_TEXT_CHARS: usize = 4_000;
+pub const MAX_SLACK_TEXT_CHARS: usize = 4_000;
 /// Maximum length of a Discord embed's title.
-pub const DISCORD_TITLE_CHARS: usize = 256;
+pub const MAX_DISCORD_TITLE_CHARS: usize = 256;
 /// Maximum length of a Discord embed's description.
-pub const DISCORD_TEXT_CHARS: usize = 4_000;
+pub const MAX_DISCORD_TEXT_CHARS: usize = 4_000;
 /// Maximum length of a Discord embed's footer.
-pub const DISCORD_FOOTER_CHARS: usize = 500;
+pub const MAX_DISCORD_FOOTER_CHARS: usize = 500;
 /// Maximum total size of the lines in a Teams card. Teams has been seen to drop cards over 20 KB.
-pub const TEAMS_CARD_BYTES: usize = 16_000;
+pub const MAX_TEAMS_CARD_BYTES: usize = 16_000;
 /// Maximum length of a Telegram message.
-pub const TELEGRAM_CHARS: usize = 4_096;
+pub const MAX_TELEGRAM_CHARS: usize = 4_096;
 /// Maximum length of an ntfy title.
-pub const NTFY_TITLE_CHARS: usize = 250;
+pub const MAX_NTFY_TITLE_CHARS: usize = 250;
 /// Maximum length of an ntfy message. ntfy turns messages over 4,096 bytes into attachments.
-pub const NTFY_TEXT_CHARS: usize = 1_300;
+pub const MAX_NTFY_TEXT_CHARS: usize = 1_300;
 /// Maximum length of a Pushover title.
-pub const PUSHOVER_TITLE_CHARS: usize = 250;
+pub const MAX_PUSHOVER_TITLE_CHARS: usize = 250;
 /// Maximum length of a Pushover message.
-pub const PUSHOVER_TEXT_CHARS: usize = 1_024;
+pub const MAX_PUSHOVER_TEXT_CHARS: usize = 1_024;
 /// Maximum length of a Pushover link.
-pub const PUSHOVER_URL_CHARS: usize = 512;
+pub const MAX_PUSHOVER_URL_CHARS: usize = 512;
 /// Maximum length of a Google Chat or Mattermost title.
-pub const CHAT_TITLE_CHARS: usize = 250;
+pub const MAX_CHAT_TITLE_CHARS: usize = 250;
 /// Maximum length of one block of text in Google Chat or Mattermost. This keeps the whole message
 /// under Google's 32,000-byte limit.
-pub const CHAT_TEXT_CHARS: usize = 4_000;
+pub const MAX_CHAT_TEXT_CHARS: usize = 4_000;
 /// Maximum length of a PagerDuty alert's summary.
-pub const PAGERDUTY_SUMMARY_CHARS: usize = 1_024;
+pub const MAX_PAGERDUTY_SUMMARY_CHARS: usize = 1_024;
 /// Maximum length of an alert's message in Jira Service Management or Opsgenie.
-pub const OPSGENIE_MESSAGE_CHARS: usize = 130;
+pub const MAX_OPSGENIE_MESSAGE_CHARS: usize = 130;
 /// Maximum length of an alert's description or note in Jira Service Management or Opsgenie.
-pub const OPSGENIE_TEXT_CHARS: usize = 15_000;
+pub const MAX_OPSGENIE_TEXT_CHARS: usize = 15_000;
 /// Maximum length of an Alertmanager alert's description.
-pub const ALERTMANAGER_TEXT_CHARS: usize = 8_000;
+pub const MAX_ALERTMANAGER_TEXT_CHARS: usize = 8_000;
 /// Maximum length of a custom channel's body template.
-pub const CUSTOM_BODY_CHARS: usize = 10_000;
+pub const MAX_CUSTOM_BODY_CHARS: usize = 10_000;
 /// Maximum number of headers for a custom channel.
-pub const CUSTOM_HEADERS: usize = 20;
+pub const MAX_CUSTOM_HEADERS: usize = 20;
 /// Maximum length of a custom channel's header value.
-pub const CUSTOM_HEADER_CHARS: usize = 4_000;
+pub const MAX_CUSTOM_HEADER_CHARS: usize = 4_000;
 /// Maximum length of a title or text template.
-pub const TEMPLATE_CHARS: usize = 4_000;
+pub const MAX_TEMPLATE_CHARS: usize = 4_000;
 /// Maximum length of a key, token or ID in a channel's configuration.
-pub const CHANNEL_KEY_CHARS: usize = 500;
+pub const MAX_CHANNEL_KEY_CHARS: usize = 500;
 /// Number of attempts after which a permanently rejected delivery becomes a dead letter. This takes
 /// about ten minutes.
-pub const PERMANENT_ATTEMPTS: u32 = 12;
+pub const MAX_REJECTED_ATTEMPTS: u32 = 12;
 /// Messages delayed by more than this include a note that they are late.
-pub const LATE_AFTER_MS: TimeDelta = TimeDelta::from_mins(2);
+pub const LATE_AFTER: TimeDelta = TimeDelta::from_mins(2);
 /// Maximum length of one piece of text in a message, such as the summary or a region's error.
-pub const MESSAGE_TEXT_CHARS: usize = 300;
+pub const MAX_MESSAGE_TEXT_CHARS: usize = 300;
 /// Maximum number of group members listed in a notification.
-pub const NOTICE_MEMBERS: usize = 30;
+pub const MAX_NOTICE_MEMBERS: usize = 30;
 /// Maximum number of deliveries loaded for one incident and recipient.
-pub const LANE_ROWS: usize = 200;
+pub const MAX_LANE_ROWS: usize = 200;
 /// Maximum number of channels per route.
-pub const ROUTE_CHANNELS: usize = 32;
+pub const MAX_ROUTE_CHANNELS: usize = 32;
 /// Maximum number of time spans in a route's `hours`.
-pub const ROUTE_HOURS: usize = 32;
+pub const MAX_ROUTE_HOURS: usize = 32;
 /// Maximum number of escalation steps per route.
-pub const ESCALATION_STEPS: usize = 10;
+pub const MAX_ESCALATION_STEPS: usize = 10;
 /// Minimum interval between reminders.
-pub const REMINDER_SHORTEST: Span = Span::from_secs(60);
+pub const MIN_REMINDER_INTERVAL: Span = Span::from_secs(60);
 /// Maximum interval between reminders, and maximum delay of an escalation step.
-pub const FOLLOW_UP_LONGEST: Span = Span::from_secs(7 * 86_400);
+pub const MAX_FOLLOW_UP_DELAY: Span = Span::from_secs(7 * 86_400);
 /// Maximum number of phone numbers per channel.
-pub const PHONE_RECIPIENTS: usize = 20;
+pub const MAX_PHONE_RECIPIENTS: usize = 20;
 /// Maximum length of an SMS, excluding its link. Including the link, it takes at most three
 /// segments.
-pub const SMS_TEXT_CHARS: usize = 160;
+pub const MAX_SMS_TEXT_CHARS: usize = 160;
 /// Maximum length of a Discord forum post's name.
-pub const DISCORD_POST_CHARS: usize = 100;
+pub const MAX_DISCORD_POST_CHARS: usize = 100;
 /// Maximum number of labels in the selector of a route, silence or maintenance window.
-pub const MATCH_LABELS: usize = 32;
+pub const MAX_MATCH_LABELS: usize = 32;
 /// Maximum number of monitors that a silence or maintenance window can list.
-pub const SUPPRESSION_MONITORS: usize = 200;
+pub const MAX_SUPPRESSION_MONITORS: usize = 200;
 /// Maximum number of monitor name changes retained per silence or maintenance window. The oldest
 /// are dropped first.
-pub const SUPPRESSION_NAME_CHANGES: usize = 1_000;
+pub const MAX_SUPPRESSION_NAME_CHANGES: usize = 1_000;
 /// Maximum length of a silence's comment or a maintenance window's name.
-pub const SUPPRESSION_TEXT_CHARS: usize = 500;
+pub const MAX_SUPPRESSION_TEXT_CHARS: usize = 500;
 /// Maximum duration of a silence or maintenance window (400 days).
-pub const SUPPRESSION_LONGEST_MS: TimeDelta = TimeDelta::from_days(400);
+pub const MAX_SUPPRESSION_DURATION: TimeDelta = TimeDelta::from_days(400);
 /// Maximum duration of one occurrence of a recurring maintenance window (7 days).
-pub const REPEATED_LONGEST_MS: TimeDelta = TimeDelta::from_days(7);
+pub const MAX_OCCURRENCE_DURATION: TimeDelta = TimeDelta::from_days(7);
 /// Maximum number of days of the month on which a maintenance window can start.
-pub const MONTH_DAYS: usize = 31;
+pub const MAX_MONTH_DAYS: usize = 31;

@@ -4,42 +4,42 @@
 //! applied to the finished message.
 
 use super::Message;
-use super::repeat::{ZONE_RULE, zone};
+use super::repeat::{INVALID_TIME_ZONE_MESSAGE, find_time_zone};
 use hyperverge_protocol::problem::FieldProblem;
 use jiff::civil::DateTime;
 use jiff::tz::TimeZone;
 
-/// The time format produced by [`crate::time_text::utc`].
+/// The time format produced by [`crate::time_text::format_utc`].
 const FORMAT: &str = "%Y-%m-%d %H:%M:%S";
-const FORMAT_BYTES: usize = "2026-01-02 03:04:05".len();
-const UTC: &str = " UTC";
+const FORMATTED_LEN: usize = "2026-01-02 03:04:05".len();
+const UTC_SUFFIX: &str = " UTC";
 
 /// Validates a channel's `time_zone`.
-pub fn check_time_zone(name: &str) -> Option<FieldProblem> {
-    zone(name).is_none().then(|| FieldProblem::new("time_zone", ZONE_RULE))
+pub fn validate_time_zone(name: &str) -> Option<FieldProblem> {
+    find_time_zone(name).is_none().then(|| FieldProblem::new("time_zone", INVALID_TIME_ZONE_MESSAGE))
 }
 
 /// Converts every UTC time in `message` to the named time zone.
-pub fn in_time_zone(message: &mut Message, name: &str) {
-    let Some(zone) = zone(name) else { return };
+pub fn localise_times(message: &mut Message, zone_name: &str) {
+    let Some(zone) = find_time_zone(zone_name) else { return };
     let Message { headline, lead, notes, facts, regions, members, .. } = message;
     let lists = notes.iter_mut().chain(regions).chain(members);
     for text in
-        [headline, lead].into_iter().chain(lists).chain(facts.iter_mut().map(|it| &mut it.text))
+        [headline, lead].into_iter().chain(lists).chain(facts.iter_mut().map(|fact| &mut fact.text))
     {
         *text = text
-            .split_inclusive(UTC)
-            .map(|part| converted(part, &zone).unwrap_or_else(|| part.to_owned()))
+            .split_inclusive(UTC_SUFFIX)
+            .map(|part| convert_trailing_time(part, &zone).unwrap_or_else(|| part.to_owned()))
             .collect();
     }
 }
 
 /// Converts the UTC time at the end of `part` to `zone`. Returns `None` if `part` doesn't end with
 /// a time.
-fn converted(part: &str, zone: &TimeZone) -> Option<String> {
-    let text = part.strip_suffix(UTC)?;
-    let (before, time) = text.split_at_checked(text.len().checked_sub(FORMAT_BYTES)?)?;
+fn convert_trailing_time(part: &str, zone: &TimeZone) -> Option<String> {
+    let text = part.strip_suffix(UTC_SUFFIX)?;
+    let (prefix, time) = text.split_at_checked(text.len().checked_sub(FORMATTED_LEN)?)?;
     let time = DateTime::strptime(FORMAT, time).ok()?.to_zoned(TimeZone::UTC).ok()?;
     let local = time.with_time_zone(zone.clone());
-    Some(format!("{before}{} {}", local.strftime(FORMAT), local.strftime("%Z")))
+    Some(format!("{prefix}{} {}", local.strftime(FORMAT), local.strftime("%Z")))
 }

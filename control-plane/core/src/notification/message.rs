@@ -4,21 +4,21 @@
 //! details. All channels share this text. Untrusted input, such as a region's error message quoting
 //! a target's response, is sanitised and truncated here.
 
-use super::headline::{described, extent, headline, lasted, subject, why};
-use super::limits::{LATE_AFTER_MS, MESSAGE_TEXT_CHARS};
-use super::reasons::remedy;
+use super::headline::{failure_notice, describe_extent, headline, format_downtime, describe_subject, describe_cause};
+use super::limits::{LATE_AFTER, MAX_MESSAGE_TEXT_CHARS};
+use super::reasons::suggested_fix;
 use super::{
-    Notice, NoticeCollected, NoticeEnd, NoticeFollowUp, NoticeGroup, NoticeKind, NoticeMember,
-    NoticeRegion, in_words,
+    Notice, NoticeDigest, NoticeEnd, NoticeFollowUp, NoticeGroup, NoticeKind, NoticeMember,
+    NoticeRegion, explain_reason,
 };
 use crate::correlation::TOO_FEW_REGIONS;
-use crate::heartbeat::JOB;
+use crate::heartbeat::JOB_REGION_NAME;
 use crate::time::{TimeDelta, Timestamp};
-use crate::time_text::{elapsed, utc};
+use crate::time_text::{format_elapsed, format_utc};
 
 impl Message {
     /// Renders the message as plain text. `footer` explains why the recipient is getting it.
-    pub fn text(&self, why_you: &str) -> String {
+    pub fn to_plain_text(&self, footer: &str) -> String {
         let mut lines = vec![self.lead.clone(), String::new()];
         for note in &self.notes {
             lines.extend([note.clone(), String::new()]);
@@ -38,42 +38,42 @@ impl Message {
             lines.extend([String::new(), format!("Details: {}", self.link)]);
         }
         lines.extend(self.actions.iter().map(|link| format!("{}: {}", link.label, link.url)));
-        lines.extend([String::new(), "-- ".to_owned(), why_you.to_owned(), String::new()]);
+        lines.extend([String::new(), "-- ".to_owned(), footer.to_owned(), String::new()]);
         lines.join("\n")
     }
 }
 
 /// The message mentions the settling period if the incident resolved at least this long after the
 /// target recovered.
-const SETTLED_MS: TimeDelta = TimeDelta::from_mins(1);
+const MIN_REPORTED_SETTLE: TimeDelta = TimeDelta::from_mins(1);
 
 /// The state of an incident at the time when a message is sent.
 #[derive(Debug, Clone, PartialEq, Eq)]
-pub struct Standing {
+pub struct CurrentIncidentState {
     /// One of `open`, `acknowledged` or `resolved`.
     pub state: String,
     pub verdict: String,
-    pub resolved_at_ms: Option<Timestamp>,
+    pub resolved_at: Option<Timestamp>,
 }
 
 /// Information about a delivery attempt that isn't part of the stored notification.
 #[derive(Debug, Clone, PartialEq, Eq)]
-pub struct Circumstances {
+pub struct DeliveryContext {
     /// When the delivery was created.
-    pub made_at: Timestamp,
+    pub created_at: Timestamp,
     /// The time of this attempt.
     pub now: Timestamp,
     /// Whether a user resent the delivery from the dead letter queue.
     pub replayed: bool,
     /// The incident's current state, or `None` if it has been deleted.
-    pub standing: Option<Standing>,
+    pub incident_state: Option<CurrentIncidentState>,
 }
 
-impl Circumstances {
+impl DeliveryContext {
     /// Returns how late the message is, if it was resent or is late enough to mention.
     pub fn late_by(&self) -> Option<TimeDelta> {
-        let late = self.now.saturating_since(self.made_at).max(TimeDelta::ZERO);
-        (self.replayed || late >= LATE_AFTER_MS).then_some(late)
+        let delay = self.now.saturating_since(self.created_at).max(TimeDelta::ZERO);
+        (self.replayed || delay >= LATE_AFTER).then_some(delay)
     }
 }
 
@@ -118,149 +118,149 @@ pub struct Link {
 pub fn compose(
     notice: &Notice,
     opening: Option<&Notice>,
-    circumstances: &Circumstances,
+    context: &DeliveryContext,
 ) -> Message {
-    if let Some(collected) = &notice.collected {
-        return summary(notice, collected, circumstances);
+    if let Some(digest) = &notice.digest {
+        return compose_digest(notice, digest, context);
     }
     Message {
         headline: headline(notice, opening),
-        lead: lead(notice),
-        notes: notes(notice, circumstances),
-        facts: facts(notice, opening),
+        lead: lead_sentence(notice),
+        notes: build_notes(notice, context),
+        facts: build_facts(notice, opening),
         regions: match notice.subject.kind.as_str() {
             // Skip a heartbeat monitor's placeholder region, because other fields already describe
             // the job.
             "monitor" => {
-                let regions = notice.regions.iter().filter(|region| region.region != JOB);
+                let regions = notice.regions.iter().filter(|region| region.region != JOB_REGION_NAME);
                 regions.map(region_line).collect()
             }
             _ => Vec::new(),
         },
-        members: members(notice),
-        link: clean(&notice.incident_url),
+        members: affected_lines(notice),
+        link: sanitise_line(&notice.incident_url),
         actions: Vec::new(),
     }
 }
 
 /// Composes a digest that combines several notifications.
-fn summary(notice: &Notice, collected: &NoticeCollected, circumstances: &Circumstances) -> Message {
-    let NoticeCollected { lines, open, resolved, .. } = collected;
-    let what = match (open, resolved) {
+fn compose_digest(notice: &Notice, digest: &NoticeDigest, context: &DeliveryContext) -> Message {
+    let NoticeDigest { lines, open, resolved, .. } = digest;
+    let counts = match (open, resolved) {
         (open, 0) => format!("{open} open incidents"),
-        (0, over) => format!("{over} incidents are over"),
-        (open, over) => format!("{open} open incidents, {over} are over"),
+        (0, resolved_count) => format!("{resolved_count} incidents are over"),
+        (open, resolved_count) => format!("{open} open incidents, {resolved_count} are over"),
     };
 
-    let mut members: Vec<String> = lines.iter().map(|line| clean(line)).collect();
-    let unnamed = (open + resolved).saturating_sub(lines.len());
-    if unnamed > 0 {
-        members.push(format!("and {unnamed} more"));
+    let mut members: Vec<String> = lines.iter().map(|line| sanitise_line(line)).collect();
+    let omitted = (open + resolved).saturating_sub(lines.len());
+    if omitted > 0 {
+        members.push(format!("and {omitted} more"));
     }
 
     let url = notice.incident_url.split('#').next().unwrap_or_default();
     Message {
-        headline: format!("[SUMMARY] {what}"),
+        headline: format!("[SUMMARY] {counts}"),
         lead: format!(
-            "{what}. There were many notifications within minutes, so this one says all of them."
+            "{counts}. There were many notifications within minutes, so this one says all of them."
         ),
-        notes: notes(notice, circumstances),
+        notes: build_notes(notice, context),
         facts: Vec::new(),
         regions: Vec::new(),
         members,
-        link: clean(url),
+        link: sanitise_line(url),
         actions: Vec::new(),
     }
 }
 
-fn lead(notice: &Notice) -> String {
-    match (&notice.group, notice.kind, lasted(notice)) {
-        (None, ..) => clean(&notice.summary),
-        (Some(group), NoticeKind::Resolved, Some(lasted)) => {
-            let late = notice.end.as_ref().and_then(|end| end.late.as_deref()).map(clean);
-            let late = late.map(|late| format!(". {late}")).unwrap_or_default();
-            let title = clean(&group.title);
+fn lead_sentence(notice: &Notice) -> String {
+    match (&notice.group, notice.kind, format_downtime(notice)) {
+        (None, ..) => sanitise_line(&notice.summary),
+        (Some(group), NoticeKind::Resolved, Some(duration)) => {
+            let delay_reason = notice.end.as_ref().and_then(|end| end.delay_reason.as_deref()).map(sanitise_line);
+            let delay_note = delay_reason.map(|delay_note| format!(". {delay_note}")).unwrap_or_default();
+            let title = sanitise_line(&group.title);
             let stopped = match group.stopped_count {
                 0 if group.unrecovered.is_some() => {
                     return format!(
-                        "{title}: not all have recovered, so the failure may go on{late}"
+                        "{title}: not all have recovered, so the failure may go on{delay_note}"
                     );
                 }
-                0 => return format!("{title}: all of it is over after {lasted}{late}"),
+                0 => return format!("{title}: all of it is over after {duration}{delay_note}"),
                 1 => "1 monitor was".to_owned(),
                 count => format!("{count} monitors were"),
             };
-            format!("{title}: {stopped} deleted or disabled, so the failure may go on{late}")
+            format!("{title}: {stopped} deleted or disabled, so the failure may go on{delay_note}")
         }
-        (Some(group), NoticeKind::Widened, _) => match newcomers(notice, group) {
-            Some(news) => format!("{news}. {}", clean(&group.summary)),
-            None => clean(&notice.summary),
+        (Some(group), NoticeKind::Widened, _) => match describe_new_members(notice, group) {
+            Some(update) => format!("{update}. {}", sanitise_line(&group.summary)),
+            None => sanitise_line(&notice.summary),
         },
-        (Some(group), ..) => clean(&group.summary),
+        (Some(group), ..) => sanitise_line(&group.summary),
     }
 }
 
 /// Describes the members that joined a group since its last notification, for example
 /// `checkout is down too`.
-fn newcomers(notice: &Notice, group: &NoticeGroup) -> Option<String> {
-    let first = clean(group.news.first()?);
-    let is_over = |it: &NoticeMember| it.resolved_at_ms.is_some() && group.news.contains(&it.name);
+fn describe_new_members(notice: &Notice, group: &NoticeGroup) -> Option<String> {
+    let first = sanitise_line(group.new_members.first()?);
+    let is_new_and_resolved = |member: &NoticeMember| member.resolved_at.is_some() && group.new_members.contains(&member.name);
     let state = match notice.verdict.as_str() {
         "unknown" => "without data".to_owned(),
-        verdict => clean(verdict),
+        verdict => sanitise_line(verdict),
     };
-    Some(match (group.news_count, group.details.iter().any(is_over)) {
+    Some(match (group.new_member_count, group.details.iter().any(is_new_and_resolved)) {
         (0 | 1, false) => format!("{first} is {state} too"),
         (0 | 1, true) => format!("{first} was {state} too for a while"),
-        (more, false) => format!("{first} and {} more are {state} too", more - 1),
-        (more, true) => format!("{first} and {} more have failed too", more - 1),
+        (count, false) => format!("{first} and {} more are {state} too", count - 1),
+        (count, true) => format!("{first} and {} more have failed too", count - 1),
     })
 }
 
-fn members(notice: &Notice) -> Vec<String> {
-    let (mut lines, unnamed): (Vec<String>, usize) = match (&notice.group, &notice.affected) {
-        (Some(group), _) => (member_lines(group), group.unnamed()),
+fn affected_lines(notice: &Notice) -> Vec<String> {
+    let (mut lines, omitted): (Vec<String>, usize) = match (&notice.group, &notice.affected) {
+        (Some(group), _) => (member_lines(group), group.omitted_count()),
         (None, Some(affected)) => {
-            let names = affected.monitors.iter().map(|name| format!("{}: no data", clean(name)));
+            let names = affected.monitors.iter().map(|name| format!("{}: no data", sanitise_line(name)));
             (names.collect(), affected.count.saturating_sub(affected.monitors.len()))
         }
         (None, None) => return Vec::new(),
     };
-    if unnamed > 0 {
-        lines.push(format!("and {unnamed} more"));
+    if omitted > 0 {
+        lines.push(format!("and {omitted} more"));
     }
     lines
 }
 
 fn member_lines(group: &NoticeGroup) -> Vec<String> {
     match group.details.is_empty() {
-        true => group.members.iter().map(|name| clean(name)).collect(),
+        true => group.members.iter().map(|name| sanitise_line(name)).collect(),
         false => group.details.iter().map(member_line).collect(),
     }
 }
 
 /// Formats a group member, for example `checkout-api: answers 500, since 2026-01-02 03:04:05 UTC`.
 fn member_line(member: &NoticeMember) -> String {
-    let name = clean(&member.name);
-    let since = utc(member.started_at_ms);
-    match (&member.seen, member.resolved_at_ms) {
+    let name = sanitise_line(&member.name);
+    let since = format_utc(member.started_at);
+    match (&member.error, member.resolved_at) {
         (_, Some(at)) => {
-            let after = elapsed(at.saturating_since(member.started_at_ms));
+            let duration = format_elapsed(at.saturating_since(member.started_at));
             let end = match &member.end {
                 _ if member.is_stopped => "deleted or disabled".to_owned(),
-                Some(end) => clean(&end.words()),
+                Some(end) => sanitise_line(&end.kind_label()),
                 None => "recovered".to_owned(),
             };
-            format!("{name}: {end} at {} after {after}", utc(at))
+            format!("{name}: {end} at {} after {duration}", format_utc(at))
         }
-        (Some(seen), None) => format!("{name}: {}, since {since}", clean(seen)),
+        (Some(error), None) => format!("{name}: {}, since {since}", sanitise_line(error)),
         (None, None) => format!("{name}: since {since}"),
     }
 }
 
 /// Returns `true` if the notification is about missing data. Advice about agents would be
 /// misleading when the target itself is the problem.
-fn lacks_data(notice: &Notice) -> bool {
+fn is_about_missing_data(notice: &Notice) -> bool {
     notice.subject.kind != "monitor"
         || matches!(
             (notice.verdict.as_str(), notice.scope.as_str()),
@@ -268,77 +268,77 @@ fn lacks_data(notice: &Notice) -> bool {
         )
 }
 
-fn facts(notice: &Notice, opening: Option<&Notice>) -> Vec<Fact> {
+fn build_facts(notice: &Notice, opening: Option<&Notice>) -> Vec<Fact> {
     let mut facts = Vec::new();
     let mut add = |label, text: Option<String>| {
         facts.extend(text.map(|text| Fact { label, text }));
     };
-    let (since, until) = span(notice);
-    let is_over = notice.kind == NoticeKind::Resolved;
+    let (since, until) = outage_span(notice);
+    let is_resolved = notice.kind == NoticeKind::Resolved;
 
-    add("What", Some(what(notice)));
-    add("Why", why(described(notice, opening)).filter(|_| notice.group.is_none()));
-    add("Output", notice.output.as_deref().map(clean).filter(|output| !output.is_empty()));
-    add("Since", Some(utc(since)));
-    add("Until", until.map(utc));
-    add("Lasted", lasted(notice));
-    add("Settled", settled(notice, until));
+    add("What", Some(describe_target(notice)));
+    add("Why", describe_cause(failure_notice(notice, opening)).filter(|_| notice.group.is_none()));
+    add("Output", notice.output.as_deref().map(sanitise_line).filter(|output| !output.is_empty()));
+    add("Since", Some(format_utc(since)));
+    add("Until", until.map(format_utc));
+    add("Lasted", format_downtime(notice));
+    add("Settled", describe_settling(notice, until));
 
-    let verdict = clean(&notice.verdict);
-    let extent = extent(notice).filter(|_| !is_over && notice.group.is_none());
+    let verdict = sanitise_line(&notice.verdict);
+    let extent = describe_extent(notice).filter(|_| !is_resolved && notice.group.is_none());
     add("Where", extent.map(|extent| format!("{verdict} in {extent}")));
-    add("Shared", notice.group.as_ref().map(|group| clean(&group.cause)));
-    add("Severity", Some(clean(&notice.severity)));
+    add("Shared", notice.group.as_ref().map(|group| sanitise_line(&group.cause)));
+    add("Severity", Some(sanitise_line(&notice.severity)));
 
-    let silent = notice.regions.iter().filter(|region| region.state == "unknown");
-    let remedy = silent.filter_map(|region| remedy(region.reason.as_deref()?)).next();
+    let without_data = notice.regions.iter().filter(|region| region.state == "unknown");
+    let remedy = without_data.filter_map(|region| suggested_fix(region.reason.as_deref()?)).next();
     let remedy = remedy.or_else(|| {
-        notice.cause.as_deref().filter(|it| *it == TOO_FEW_REGIONS).and_then(super::reasons::remedy)
+        notice.cause.as_deref().filter(|cause| *cause == TOO_FEW_REGIONS).and_then(super::reasons::suggested_fix)
     });
-    add("To do", remedy.filter(|_| !is_over && lacks_data(notice)).map(str::to_owned));
-    add("Runbook", notice.runbook.as_deref().map(clean));
+    add("To do", remedy.filter(|_| !is_resolved && is_about_missing_data(notice)).map(str::to_owned));
+    add("Runbook", notice.runbook.as_deref().map(sanitise_line));
     facts
 }
 
 /// Describes when the incident resolved, if that was noticeably later than the target's recovery.
-fn settled(notice: &Notice, until: Option<Timestamp>) -> Option<String> {
-    let (resolved, until) = (notice.resolved_at_ms?, until?);
-    let stayed = resolved.saturating_since(until);
+fn describe_settling(notice: &Notice, recovered_at: Option<Timestamp>) -> Option<String> {
+    let (resolved_at, recovered_at) = (notice.resolved_at?, recovered_at?);
+    let settle_duration = resolved_at.saturating_since(recovered_at);
     let is_recovery = notice.end.as_ref().is_none_or(NoticeEnd::is_recovery);
-    (is_recovery && notice.group.is_none() && stayed >= SETTLED_MS && notice.opened_at_ms <= until)
-        .then(|| format!("{}, after it had stayed up for {}", utc(resolved), elapsed(stayed)))
+    (is_recovery && notice.group.is_none() && settle_duration >= MIN_REPORTED_SETTLE && notice.opened_at <= recovered_at)
+        .then(|| format!("{}, after it had stayed up for {}", format_utc(resolved_at), format_elapsed(settle_duration)))
 }
 
-fn what(notice: &Notice) -> String {
+fn describe_target(notice: &Notice) -> String {
     if let Some(group) = &notice.group {
-        return clean(&group.title);
+        return sanitise_line(&group.title);
     }
 
-    let name = clean(&notice.subject.name);
+    let name = sanitise_line(&notice.subject.name);
     // Show the name as well as the title, because CLI commands need the name.
     let name =
-        notice.title.as_ref().map(|title| format!("{} ({name})", clean(title))).unwrap_or(name);
+        notice.title.as_ref().map(|title| format!("{} ({name})", sanitise_line(title))).unwrap_or(name);
     match &notice.target {
-        Some(target) => format!("{name}, {}", clean(target)),
-        None => subject(notice),
+        Some(target) => format!("{name}, {}", sanitise_line(target)),
+        None => describe_subject(notice),
     }
 }
 
 /// Returns the outage's start time and, for resolution notices, its end time. A group spans from
 /// its first member's failure to its last member's recovery.
-pub(super) fn span(notice: &Notice) -> (Timestamp, Option<Timestamp>) {
+pub(super) fn outage_span(notice: &Notice) -> (Timestamp, Option<Timestamp>) {
     let group = notice.group.as_ref();
-    let since = group.and_then(|group| group.started_at_ms).unwrap_or(notice.started_at_ms);
+    let since = group.and_then(|group| group.started_at).unwrap_or(notice.started_at);
     let until = match group {
-        Some(group) => group.resolved_at_ms.or(notice.resolved_at_ms),
-        None => notice.recovered_at_ms.or(notice.resolved_at_ms),
+        Some(group) => group.resolved_at.or(notice.resolved_at),
+        None => notice.recovered_at.or(notice.resolved_at),
     };
     (since, until.filter(|_| notice.kind == NoticeKind::Resolved))
 }
 
-fn notes(notice: &Notice, circumstances: &Circumstances) -> Vec<String> {
+fn build_notes(notice: &Notice, context: &DeliveryContext) -> Vec<String> {
     let mut notes = Vec::new();
-    if notice.kind == NoticeKind::Resolved && notice.opening_included && notice.collected.is_none()
+    if notice.kind == NoticeKind::Resolved && notice.opening_included && notice.digest.is_none()
     {
         notes.push(
             "No message about its beginning reached you before; this one tells all of it."
@@ -347,42 +347,42 @@ fn notes(notice: &Notice, circumstances: &Circumstances) -> Vec<String> {
     }
 
     notes.extend(
-        notice.follow_up.as_ref().filter(|_| notice.collected.is_none()).map(follow_up_line),
+        notice.follow_up.as_ref().filter(|_| notice.digest.is_none()).map(follow_up_line),
     );
-    if notice.is_partial && notice.collected.is_none() {
+    if notice.is_partial && notice.digest.is_none() {
         notes.push("Other monitors with the same cause have not recovered yet.".to_owned());
     }
 
-    if let Some(late) = circumstances.late_by() {
-        let replayed = if circumstances.replayed { " and was sent again by hand" } else { "" };
+    if let Some(delay) = context.late_by() {
+        let replayed = if context.replayed { " and was sent again by hand" } else { "" };
         notes.push(format!(
             "This message was made at {}; it is {} late{replayed}.",
-            utc(circumstances.made_at),
-            elapsed(late)
+            format_utc(context.created_at),
+            format_elapsed(delay)
         ));
-        notes.extend(circumstances.standing.as_ref().map(standing_line));
+        notes.extend(context.incident_state.as_ref().map(current_state_line));
     }
     notes
 }
 
 fn follow_up_line(follow_up: &NoticeFollowUp) -> String {
-    let waited = format!("Nobody has acknowledged it for {}", elapsed(follow_up.unacknowledged_ms));
+    let prefix = format!("Nobody has acknowledged it for {}", format_elapsed(follow_up.unacknowledged));
     match follow_up.step.zip(follow_up.route.as_deref()) {
         Some((step, route)) => {
-            format!("{waited}. This is step {step} of the route {}.", clean(route))
+            format!("{prefix}. This is step {step} of the route {}.", sanitise_line(route))
         }
-        None => format!("{waited}."),
+        None => format!("{prefix}."),
     }
 }
 
-fn standing_line(standing: &Standing) -> String {
-    match standing.resolved_at_ms {
-        Some(at) => format!("The incident has been over since {}.", utc(at)),
+fn current_state_line(incident: &CurrentIncidentState) -> String {
+    match incident.resolved_at {
+        Some(at) => format!("The incident has been over since {}.", format_utc(at)),
         None => {
-            let state = clean(&standing.state);
+            let state = sanitise_line(&incident.state);
             format!(
                 "The incident is still {state}; the verdict now is {}.",
-                clean(&standing.verdict)
+                sanitise_line(&incident.verdict)
             )
         }
     }
@@ -390,18 +390,18 @@ fn standing_line(standing: &Standing) -> String {
 
 /// Formats a region's state, for example `eu-west: down, answered 500, expected 200-299`.
 fn region_line(region: &NoticeRegion) -> String {
-    let line = format!("{}: {}", clean(&region.region), clean(&region.state));
-    let message = region.message.as_deref().map(clean).filter(|text| !text.is_empty());
-    let why = message.or_else(|| Some(clean(in_words(region.reason.as_deref()?))));
-    why.map_or_else(|| line.clone(), |why| format!("{line}, {why}"))
+    let line = format!("{}: {}", sanitise_line(&region.region), sanitise_line(&region.state));
+    let message = region.message.as_deref().map(sanitise_line).filter(|text| !text.is_empty());
+    let detail = message.or_else(|| Some(sanitise_line(explain_reason(region.reason.as_deref()?))));
+    detail.map_or_else(|| line.clone(), |detail| format!("{line}, {detail}"))
 }
 
 /// Converts untrusted text to a single line of bounded length, without control characters.
-pub(crate) fn clean(text: &str) -> String {
+pub(crate) fn sanitise_line(text: &str) -> String {
     let printable = |c: char| if c.is_control() || is_invisible(c) { ' ' } else { c };
-    let cut: String = text.chars().take(MESSAGE_TEXT_CHARS).map(printable).collect();
-    let mut line = cut.split_whitespace().collect::<Vec<_>>().join(" ");
-    if text.chars().nth(MESSAGE_TEXT_CHARS).is_some() {
+    let truncated: String = text.chars().take(MAX_MESSAGE_TEXT_CHARS).map(printable).collect();
+    let mut line = truncated.split_whitespace().collect::<Vec<_>>().join(" ");
+    if text.chars().nth(MAX_MESSAGE_TEXT_CHARS).is_some() {
         line.push('…');
     }
     line

@@ -35,18 +35,18 @@ mod reasons;
 mod sample;
 mod template;
 
-pub use attempt::{AfterAttempt, AttemptResult, Next, after_attempt};
+pub use attempt::{DeliveryUpdate, AttemptResult, NextStep, plan_after_attempt};
 pub use channels::*;
 pub use labels::{ANY, LabelMismatch, Labels, check as check_labels, has_labels};
 pub use lane::{DeliveryState, LanePlan, LaneRow, UnknownDeliveryState, plan_lane};
-pub use local_time::{check_time_zone, in_time_zone};
-pub(crate) use message::clean;
-pub use message::{Circumstances, Fact, Link, Message, Standing, compose};
+pub use local_time::{validate_time_zone, localise_times};
+pub(crate) use message::sanitise_line;
+pub use message::{DeliveryContext, Fact, Link, Message, CurrentIncidentState, compose};
 pub use notice::{
-    Notice, NoticeAffected, NoticeCollected, NoticeEnd, NoticeFollowUp, NoticeGroup, NoticeKind,
+    Notice, NoticeAffectedMonitors, NoticeDigest, NoticeEnd, NoticeFollowUp, NoticeGroup, NoticeKind,
     NoticeMember, NoticeRegion, NoticeSubject, UnknownNoticeKind,
 };
-pub use outgoing::{Content, HttpAnswer, HttpRequest, Outgoing, Payload, Subscription};
-pub use reasons::{in_words, phrase, seen, seen_by};
-pub use sample::{Preview, previews};
+pub use outgoing::{Content, HttpResponse, HttpRequest, OutgoingMessage, Payload, Subscription};
+pub use reasons::{explain_reason, reason_label, summarise_failure, summarise_cause};
+pub use sample::{Preview, build_previews};
 pub use template::Templates;

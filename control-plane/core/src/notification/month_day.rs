@@ -6,9 +6,9 @@ use serde::{Deserialize, Deserializer, Serialize, Serializer};
 use serde_json::Value;
 use std::fmt;
 
-const WEEKS: [(i8, &str); 4] = [(1, "first"), (2, "second"), (3, "third"), (4, "fourth")];
-const LAST: i8 = 31;
-const RULE: &str = "must be a day from 1 to 31, `last day`, or a weekday after first, second, \
+const ORDINALS: [(i8, &str); 4] = [(1, "first"), (2, "second"), (3, "third"), (4, "fourth")];
+const LAST_DAY: i8 = 31;
+const INVALID_DAY_MESSAGE: &str = "must be a day from 1 to 31, `last day`, or a weekday after first, second, \
     third, fourth or last, such as `first sunday`";
 
 /// A day that occurs exactly once in every month.
@@ -22,31 +22,31 @@ pub enum MonthDay {
 }
 
 impl MonthDay {
-    pub(super) fn is(self, date: Date) -> bool {
+    pub(super) fn matches(self, date: Date) -> bool {
         match self {
             Self::Number(number) => date.day() == number.min(date.days_in_month()),
-            Self::Nth(week, day) => Day::of(date) == day && (date.day() + 6) / 7 == week,
-            Self::Last(day) => Day::of(date) == day && date.day() + 7 > date.days_in_month(),
+            Self::Nth(week, day) => Day::from_date(date) == day && (date.day() + 6) / 7 == week,
+            Self::Last(day) => Day::from_date(date) == day && date.day() + 7 > date.days_in_month(),
         }
     }
 
-    fn read(text: &str) -> Option<Self> {
+    fn parse(text: &str) -> Option<Self> {
         let text = text.to_lowercase().replace('_', " ");
-        let number = |word: &str| {
-            let named = WEEKS.iter().find(|(_, name)| *name == word).map(|(week, _)| *week);
+        let parse_ordinal = |word: &str| {
+            let named = ORDINALS.iter().find(|(_, name)| *name == word).map(|(week, _)| *week);
             let digits =
-                ["st", "nd", "rd", "th", "."].iter().find_map(|end| word.strip_suffix(end));
+                ["st", "nd", "rd", "th", "."].iter().find_map(|suffix| word.strip_suffix(suffix));
             named.or(digits.unwrap_or(word).parse().ok())
         };
 
         match text.split_whitespace().collect::<Vec<_>>()[..] {
-            ["last"] | ["last", "day"] => Some(Self::Number(LAST)),
+            ["last"] | ["last", "day"] => Some(Self::Number(LAST_DAY)),
             ["last", day] => day.parse().ok().map(Self::Last),
             [day] | [day, "day"] | ["day", day] => {
-                number(day).filter(|day| (1..=LAST).contains(day)).map(Self::Number)
+                parse_ordinal(day).filter(|day| (1..=LAST_DAY).contains(day)).map(Self::Number)
             }
             [week, day] => Some(Self::Nth(
-                number(week).filter(|week| (1..=4).contains(week))?,
+                parse_ordinal(week).filter(|week| (1..=4).contains(week))?,
                 day.parse().ok()?,
             )),
             _ => None,
@@ -57,10 +57,10 @@ impl MonthDay {
 impl fmt::Display for MonthDay {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         match self {
-            Self::Number(LAST) => f.write_str("last day"),
+            Self::Number(LAST_DAY) => f.write_str("last day"),
             Self::Number(number) => write!(f, "{number}"),
             Self::Nth(week, day) => {
-                let (_, name) = WEEKS.iter().find(|(one, _)| one == week).ok_or(fmt::Error)?;
+                let (_, name) = ORDINALS.iter().find(|(ordinal, _)| ordinal == week).ok_or(fmt::Error)?;
                 write!(f, "{name} {day}")
             }
             Self::Last(day) => write!(f, "last {day}"),
@@ -77,9 +77,9 @@ impl Serialize for MonthDay {
 impl<'de> Deserialize<'de> for MonthDay {
     fn deserialize<D: Deserializer<'de>>(deserializer: D) -> Result<Self, D::Error> {
         let day = match Value::deserialize(deserializer)? {
-            Value::String(text) => Self::read(&text),
-            number => Self::read(&number.to_string()),
+            Value::String(text) => Self::parse(&text),
+            number => Self::parse(&number.to_string()),
         };
-        day.ok_or_else(|| serde::de::Error::custom(RULE))
+        day.ok_or_else(|| serde::de::Error::custom(INVALID_DAY_MESSAGE))
     }
 }

@@ -3,7 +3,7 @@
 //! The list is updated when a monitor is renamed. Each change is stored so that past periods can be
 //! matched against the names in use at the time.
 
-use super::limits::SUPPRESSION_NAME_CHANGES;
+use super::limits::MAX_SUPPRESSION_NAME_CHANGES;
 use super::suppression::Matchers;
 use crate::time::Timestamp;
 use serde::{Deserialize, Serialize};
@@ -24,24 +24,24 @@ struct NameChange {
 impl NameChanges {
     /// Records that the list changed from `before` to `after` at time `at`.
     pub fn record(&mut self, before: &[String], after: &[String], at: Timestamp) {
-        let without = |all: &[String], others: &[String]| -> Vec<String> {
-            all.iter().filter(|name| !others.contains(name)).cloned().collect()
+        let difference = |names: &[String], others: &[String]| -> Vec<String> {
+            names.iter().filter(|name| !others.contains(name)).cloned().collect()
         };
-        let (removed, added) = (without(before, after), without(after, before));
+        let (removed, added) = (difference(before, after), difference(after, before));
         if removed.is_empty() && added.is_empty() {
             return;
         }
 
         // Insert in time order, because concurrent renames may commit in a different order from the
         // one they started in.
-        let place = self.0.partition_point(|earlier| earlier.at <= at);
-        self.0.insert(place, NameChange { at, removed, added });
-        self.0.drain(..self.0.len().saturating_sub(SUPPRESSION_NAME_CHANGES));
+        let index = self.0.partition_point(|earlier| earlier.at <= at);
+        self.0.insert(index, NameChange { at, removed, added });
+        self.0.drain(..self.0.len().saturating_sub(MAX_SUPPRESSION_NAME_CHANGES));
     }
 
     /// Follows renames to find the current name for `name`. Returns `name` itself if it was never
     /// renamed.
-    pub fn successor<'a>(&'a self, name: &'a str) -> &'a str {
+    pub fn current_name<'a>(&'a self, name: &'a str) -> &'a str {
         self.0.iter().fold(name, |name, change| match (&change.removed[..], &change.added[..]) {
             ([from], [to]) if from == name => to,
             _ => name,
@@ -52,10 +52,10 @@ impl NameChanges {
     /// first.
     pub fn periods(
         &self,
-        present: &Matchers,
+        current: &Matchers,
         range: &Range<Timestamp>,
     ) -> Vec<(Range<Timestamp>, Matchers)> {
-        let (mut matchers, mut until) = (present.clone(), range.end);
+        let (mut matchers, mut until) = (current.clone(), range.end);
         let mut periods = Vec::new();
         for change in self.0.iter().rev().take_while(|change| change.at > range.start) {
             if change.at < until {
@@ -72,7 +72,7 @@ impl NameChanges {
 }
 
 /// Replaces `from` with `to` in a list of monitor names, without creating a duplicate.
-pub fn rename_in(names: &mut Vec<String>, from: &str, to: &str) {
+pub fn replace_name(names: &mut Vec<String>, from: &str, to: &str) {
     if names.iter().any(|name| name == to) {
         names.retain(|name| name != from);
     }

@@ -6,7 +6,7 @@
 
 use crate::correlation::RegionView;
 use crate::ids::{GroupId, IncidentId};
-use crate::recovery::{EndFacts, EndKind};
+use crate::recovery::{StoredResolution, EndKind};
 use crate::time::{TimeDelta, Timestamp};
 use hyperverge_protocol::failure::FailureDetails;
 use serde::{Deserialize, Serialize};
@@ -35,14 +35,14 @@ impl Notice {
     /// Returns how the incident ended, if this is a resolution notice. A group only counts as
     /// recovered if all of its members recovered.
     pub fn ending(&self) -> Option<&NoticeEnd> {
-        let of_member = self.group.as_ref().and_then(|group| group.unrecovered.as_ref());
-        if self.kind == NoticeKind::Resolved { of_member.or(self.end.as_ref()) } else { None }
+        let unrecovered_member = self.group.as_ref().and_then(|group| group.unrecovered.as_ref());
+        if self.kind == NoticeKind::Resolved { unrecovered_member.or(self.end.as_ref()) } else { None }
     }
 }
 
 impl NoticeGroup {
     /// Returns the number of members that are omitted from `members`.
-    pub fn unnamed(&self) -> usize {
+    pub fn omitted_count(&self) -> usize {
         self.count.saturating_sub(self.members.len())
     }
 }
@@ -68,11 +68,11 @@ impl std::fmt::Display for NoticeKind {
 impl std::str::FromStr for NoticeKind {
     type Err = UnknownNoticeKind;
 
-    fn from_str(word: &str) -> Result<Self, Self::Err> {
+    fn from_str(text: &str) -> Result<Self, Self::Err> {
         [Self::Opened, Self::Widened, Self::Resolved, Self::Reminder]
             .into_iter()
-            .find(|kind| kind.as_str() == word)
-            .ok_or_else(|| UnknownNoticeKind(word.to_owned()))
+            .find(|kind| kind.as_str() == text)
+            .ok_or_else(|| UnknownNoticeKind(text.to_owned()))
     }
 }
 
@@ -92,7 +92,8 @@ pub struct NoticeRegion {
     pub region: String,
     /// One of `up`, `degraded`, `down` or `unknown`.
     pub state: String,
-    pub since_ms: Option<Timestamp>,
+    #[serde(rename = "since_ms")]
+pub since: Option<Timestamp>,
     /// The string form of a `protocol::outcome::Reason`.
     pub reason: Option<String>,
     /// One-sentence description shown to users.
@@ -107,7 +108,7 @@ impl From<&RegionView> for NoticeRegion {
         Self {
             region: view.region.clone(),
             state: view.state.as_str().to_owned(),
-            since_ms: view.since,
+            since: view.since,
             reason: view.reason.clone(),
             message: view.message.clone(),
             failure: view.failure.clone(),
@@ -143,14 +144,18 @@ pub struct Notice {
     pub cause: Option<String>,
     pub regions: Vec<NoticeRegion>,
     /// When the target started failing.
-    pub started_at_ms: Timestamp,
+    #[serde(rename = "started_at_ms")]
+pub started_at: Timestamp,
     /// When the incident opened.
-    pub opened_at_ms: Timestamp,
-    pub resolved_at_ms: Option<Timestamp>,
+    #[serde(rename = "opened_at_ms")]
+pub opened_at: Timestamp,
+    #[serde(rename = "resolved_at_ms")]
+pub resolved_at: Option<Timestamp>,
     /// When the target recovered, if that was before the incident resolved. Not stored by older
     /// versions.
     #[serde(default, skip_serializing_if = "Option::is_none")]
-    pub recovered_at_ms: Option<Timestamp>,
+    #[serde(rename = "recovered_at_ms")]
+pub recovered_at: Option<Timestamp>,
     /// How the incident ended. Not stored by older versions.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub end: Option<NoticeEnd>,
@@ -168,10 +173,11 @@ pub struct Notice {
     pub group: Option<NoticeGroup>,
     /// The monitors that have no data because this agent or region is offline.
     #[serde(default, skip_serializing_if = "Option::is_none")]
-    pub affected: Option<NoticeAffected>,
+    pub affected: Option<NoticeAffectedMonitors>,
     /// The combined notifications, if this notice is a digest.
     #[serde(default, skip_serializing_if = "Option::is_none")]
-    pub collected: Option<NoticeCollected>,
+    #[serde(rename = "collected")]
+pub digest: Option<NoticeDigest>,
     /// The tail of a failed job's log.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub output: Option<String>,
@@ -184,7 +190,8 @@ pub struct Notice {
     pub is_partial: bool,
     /// Whether the severity is higher than in earlier notifications.
     #[serde(default, skip_serializing_if = "std::ops::Not::not")]
-    pub is_raised: bool,
+    #[serde(rename = "is_raised")]
+pub severity_increased: bool,
     /// Whether the incident is a warning rather than an outage. Not stored by older versions.
     #[serde(default, skip_serializing_if = "std::ops::Not::not")]
     pub is_low_priority: bool,
@@ -199,7 +206,8 @@ pub struct NoticeEnd {
     pub reason: Option<String>,
     /// Explains why the incident was reported late.
     #[serde(default, skip_serializing_if = "Option::is_none")]
-    pub late: Option<String>,
+    #[serde(rename = "late")]
+pub delay_reason: Option<String>,
 }
 
 impl NoticeEnd {
@@ -208,15 +216,15 @@ impl NoticeEnd {
     }
 
     /// Returns the kind in human-readable form, such as `no longer watched`.
-    pub(super) fn words(&self) -> String {
+    pub(super) fn kind_label(&self) -> String {
         self.kind.replace('_', " ")
     }
 }
 
-impl From<EndFacts> for NoticeEnd {
-    fn from(end: EndFacts) -> Self {
+impl From<StoredResolution> for NoticeEnd {
+    fn from(end: StoredResolution) -> Self {
         let reason = end.reason.map(|reason| reason.to_string());
-        Self { kind: end.kind.to_string(), reason, late: None }
+        Self { kind: end.kind.to_string(), reason, delay_reason: None }
     }
 }
 
@@ -224,7 +232,8 @@ impl From<EndFacts> for NoticeEnd {
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 pub struct NoticeFollowUp {
     /// Time since the first notification.
-    pub unacknowledged_ms: TimeDelta,
+    #[serde(rename = "unacknowledged_ms")]
+pub unacknowledged: TimeDelta,
     /// The name of the route that triggered the escalation.
     pub route: Option<String>,
     /// The escalation step number, starting at 1.
@@ -233,7 +242,7 @@ pub struct NoticeFollowUp {
 
 /// A digest that combines several notifications.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
-pub struct NoticeCollected {
+pub struct NoticeDigest {
     /// The headlines of the combined notifications, up to [`super::limits::MAX_NOTICE_MEMBERS`].
     pub lines: Vec<String>,
     /// Number of incidents in the digest that are still open.
@@ -246,7 +255,7 @@ pub struct NoticeCollected {
 
 /// The monitors that have no data because an agent or region is offline.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
-pub struct NoticeAffected {
+pub struct NoticeAffectedMonitors {
     /// Monitor names, up to [`super::limits::MAX_NOTICE_MEMBERS`].
     pub monitors: Vec<String>,
     /// Total number of affected monitors.
@@ -273,10 +282,12 @@ pub struct NoticeGroup {
     /// Names of the first few members added since the last notification. Empty in the group's first
     /// notification.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
-    pub news: Vec<String>,
+    #[serde(rename = "news")]
+pub new_members: Vec<String>,
     /// Total number of members added since the last notification.
     #[serde(default)]
-    pub news_count: usize,
+    #[serde(rename = "news_count")]
+pub new_member_count: usize,
     /// Number of members that are currently failing. Not stored by older versions.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub failing_count: Option<usize>,
@@ -288,10 +299,12 @@ pub struct NoticeGroup {
     pub unrecovered: Option<NoticeEnd>,
     /// When the first member started failing. Not stored by older versions.
     #[serde(default)]
-    pub started_at_ms: Option<Timestamp>,
+    #[serde(rename = "started_at_ms")]
+pub started_at: Option<Timestamp>,
     /// When the last member recovered, once all members have.
     #[serde(default)]
-    pub resolved_at_ms: Option<Timestamp>,
+    #[serde(rename = "resolved_at_ms")]
+pub resolved_at: Option<Timestamp>,
 }
 
 /// One incident in a group notification.
@@ -299,9 +312,12 @@ pub struct NoticeGroup {
 pub struct NoticeMember {
     pub name: String,
     /// A short description of the failure, such as `answers 500`.
-    pub seen: Option<String>,
-    pub started_at_ms: Timestamp,
-    pub resolved_at_ms: Option<Timestamp>,
+    #[serde(rename = "seen")]
+pub error: Option<String>,
+    #[serde(rename = "started_at_ms")]
+pub started_at: Timestamp,
+    #[serde(rename = "resolved_at_ms")]
+pub resolved_at: Option<Timestamp>,
     /// Whether the monitor was deleted or disabled while failing.
     #[serde(default, skip_serializing_if = "is_default")]
     pub is_stopped: bool,
@@ -310,7 +326,8 @@ pub struct NoticeMember {
     /// Whether the member is only listed for context. The channel has no alert for it, so it
     /// doesn't delay the channel's recovery notification.
     #[serde(default, skip_serializing_if = "is_default")]
-    pub is_context: bool,
+    #[serde(rename = "is_context")]
+pub is_context_only: bool,
 }
 
 fn is_default<T: Default + PartialEq>(value: &T) -> bool {
@@ -323,7 +340,7 @@ mod tests {
     use uuid::Uuid;
 
     #[test]
-    fn a_notice_of_an_older_version_is_readable() {
+    fn deserialises_notice_from_older_version() {
         let stored = serde_json::json!({
             "kind": "opened", "incident_id": Uuid::nil(), "event_number": 1,
             "subject": {"kind": "monitor", "id": "1", "name": "checkout"}, "target": null,
@@ -339,11 +356,11 @@ mod tests {
             "summary": "2 monitors on the host h are down", "members": ["a", "b"], "count": 2,
         });
         let group: NoticeGroup = serde_json::from_value(group).unwrap();
-        assert_eq!((group.news.len(), group.started_at_ms, group.resolved_at_ms), (0, None, None));
+        assert_eq!((group.new_members.len(), group.started_at, group.resolved_at), (0, None, None));
     }
 
     #[test]
-    fn a_kind_is_read_back_from_its_word() {
+    fn notice_kind_round_trips_through_string() {
         for kind in [NoticeKind::Opened, NoticeKind::Widened, NoticeKind::Resolved] {
             assert_eq!(kind.to_string().parse(), Ok(kind));
             assert_eq!(serde_json::to_value(kind).unwrap(), kind.as_str());

@@ -1,6 +1,6 @@
 //! Types for sending a message to a recipient: the message, the HTTP request and the response.
 
-use super::{AttemptResult, Circumstances, Message, Notice};
+use super::{AttemptResult, DeliveryContext, Message, Notice};
 use crate::ids::{ChannelId, DeliveryId};
 use crate::time::Timestamp;
 use base64::Engine;
@@ -10,7 +10,7 @@ use std::time::Duration;
 
 /// A message that is ready to be sent to one recipient.
 #[derive(Debug, Clone)]
-pub struct Outgoing {
+pub struct OutgoingMessage {
     /// The delivery ID, which is stable across retries. Sent as `webhook-id` or `Message-ID`.
     pub id: DeliveryId,
     pub channel_name: String,
@@ -35,7 +35,7 @@ pub struct Outgoing {
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct Subscription {
     /// A closing sentence that explains why the subscriber is getting the email.
-    pub why: String,
+    pub footer: String,
     /// The one-click unsubscribe URL (RFC 8058).
     pub unsubscribe_url: Option<String>,
     /// The text of the update, which replaces the notes in the HTML version of the email.
@@ -47,7 +47,7 @@ pub struct Subscription {
 /// The structured content of an outgoing message.
 #[derive(Debug, Clone)]
 pub enum Content {
-    Notice(Box<Notice>, Circumstances),
+    Notice(Box<Notice>, DeliveryContext),
     /// A test notification, requested at time `at`.
     Test {
         at: Timestamp,
@@ -59,7 +59,7 @@ pub enum Content {
 pub enum Payload {
     Http(HttpRequest),
     /// An email. There is no data, because the email sender builds the message itself.
-    Mail,
+    Email,
 }
 
 /// An HTTP request to a notification provider.
@@ -75,10 +75,10 @@ pub struct HttpRequest {
 }
 
 impl HttpRequest {
-    pub const JSON: &str = "application/json";
+    pub const JSON_CONTENT_TYPE: &str = "application/json";
 
     pub fn new(url: String, body: &Value) -> Self {
-        let content_type = Self::JSON;
+        let content_type = Self::JSON_CONTENT_TYPE;
         Self { method: "POST", url, content_type, body: body.to_string(), headers: Vec::new() }
     }
 
@@ -91,11 +91,11 @@ impl HttpRequest {
     }
 
     /// Adds basic authentication.
-    pub fn with_password(self, username: &str, password: &str) -> Self {
-        self.authorized(format!("Basic {}", STANDARD.encode(format!("{username}:{password}"))))
+    pub fn with_basic_auth(self, username: &str, password: &str) -> Self {
+        self.with_authorization(format!("Basic {}", STANDARD.encode(format!("{username}:{password}"))))
     }
 
-    pub fn authorized(mut self, authorization: String) -> Self {
+    pub fn with_authorization(mut self, authorization: String) -> Self {
         self.headers.push(("authorization".to_owned(), authorization));
         self
     }
@@ -103,7 +103,7 @@ impl HttpRequest {
 
 /// A receiver's response to a notification request.
 #[derive(Debug, Clone, PartialEq, Eq)]
-pub struct HttpAnswer {
+pub struct HttpResponse {
     pub status: u16,
     /// How long the receiver asked us to wait before retrying.
     pub retry_after: Option<Duration>,
@@ -112,27 +112,27 @@ pub struct HttpAnswer {
     /// network.
     pub body: String,
     /// A description of the response that is safe to show to users.
-    pub why: String,
+    pub description: String,
 }
 
-impl HttpAnswer {
+impl HttpResponse {
     /// Classifies the response by status: 2xx is accepted, 410 means that the receiver is gone, and
     /// anything else is retried.
-    pub fn by_status(self) -> AttemptResult {
+    pub fn classify(self) -> AttemptResult {
         match self.status {
             200..=299 => AttemptResult::Accepted,
-            410 => AttemptResult::Gone { why: self.why },
-            _ => AttemptResult::Failed { why: self.why, retry_after: self.retry_after },
+            410 => AttemptResult::Gone { error: self.description },
+            _ => AttemptResult::Failed { error: self.description, retry_after: self.retry_after },
         }
     }
 
     /// Like `classify`, but treats 4xx statuses other than 408, 410 and 429 as permanent
     /// rejections.
-    pub fn refused_by_status(self) -> AttemptResult {
+    pub fn classify_strict(self) -> AttemptResult {
         match self.status {
-            408 | 410 | 429 => self.by_status(),
-            400..=499 => AttemptResult::Rejected { why: self.why },
-            _ => self.by_status(),
+            408 | 410 | 429 => self.classify(),
+            400..=499 => AttemptResult::Rejected { error: self.description },
+            _ => self.classify(),
         }
     }
 }

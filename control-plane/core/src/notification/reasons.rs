@@ -3,7 +3,7 @@
 use super::NoticeRegion;
 use super::failure_summary::summarise;
 use crate::agreement;
-use crate::correlation::{DISTRUSTED, FAILURE_RATE, TOKEN_SERVER, TOO_FEW_REGIONS};
+use crate::correlation::{DISTRUSTED, FAILURE_RATE, TOKEN_SERVER_REASON, TOO_FEW_REGIONS};
 use crate::heartbeat::REPORT_LOST;
 use hyperverge_protocol::failure::FailureDetails;
 use hyperverge_protocol::legacy;
@@ -11,13 +11,13 @@ use hyperverge_protocol::outcome::Reason;
 use hyperverge_protocol::redaction::excerpt;
 
 /// Maximum length of the failure description in a headline.
-const SEEN_CHARS: usize = 60;
+const MAX_DESCRIPTION_CHARS: usize = 60;
 
 /// Explains a reason code as a clause that can follow "because". Unrecognised codes are returned
 /// unchanged.
-pub fn in_words(reason: &str) -> &str {
+pub fn explain_reason(reason: &str) -> &str {
     match Reason::parse(reason) {
-        Some(known) => words(known),
+        Some(known) => explain_check_reason(known),
         None if reason == "silent" => "no agent online",
         None if reason == "unassigned" => "no agent can make this check",
         None if reason == "budget_burn" => "the error budget is used too fast",
@@ -27,12 +27,12 @@ pub fn in_words(reason: &str) -> &str {
         None if reason == REPORT_LOST => {
             "its report may be lost, because HyperVerge was not running"
         }
-        None => agreement::meaning(reason).unwrap_or(reason),
+        None => agreement::describe_reason(reason).unwrap_or(reason),
     }
 }
 
 #[expect(clippy::too_many_lines, reason = "a table with a line for each reason")]
-fn words(reason: Reason) -> &'static str {
+fn explain_check_reason(reason: Reason) -> &'static str {
     match reason {
         Reason::DnsNxdomain => "its name does not exist in DNS",
         Reason::DnsNoAddress => "its name has no address in DNS",
@@ -110,27 +110,27 @@ fn words(reason: Reason) -> &'static str {
 /// Describes a failed check briefly enough for a headline, such as `connection refused`.
 ///
 /// `message` is only parsed if there are no `failure` details.
-pub fn seen(reason: &str, message: Option<&str>, failure: Option<&FailureDetails>) -> String {
+pub fn summarise_failure(reason: &str, message: Option<&str>, failure: Option<&FailureDetails>) -> String {
     if let Some(message) = message.filter(|_| reason == FAILURE_RATE) {
         return message.to_owned();
     }
     let summary = match failure {
         // The schema could not be applied, and only the message says why.
         Some(FailureDetails { observed: None, .. }) if reason == Reason::Schema.as_str() => {
-            message.map(|message| excerpt(message, 3 * SEEN_CHARS))
+            message.map(|message| excerpt(message, 3 * MAX_DESCRIPTION_CHARS))
         }
-        Some(failure) => summarise(failure, SEEN_CHARS),
-        None => message.and_then(|message| legacy::summary(reason, message, SEEN_CHARS)),
+        Some(failure) => summarise(failure, MAX_DESCRIPTION_CHARS),
+        None => message.and_then(|message| legacy::summary(reason, message, MAX_DESCRIPTION_CHARS)),
     };
-    summary.unwrap_or_else(|| phrase(reason))
+    summary.unwrap_or_else(|| reason_label(reason))
 }
 
 /// Summarises the failure reported by a region whose reason is `cause`.
-pub fn seen_by(cause: Option<&str>, regions: &[NoticeRegion]) -> Option<String> {
+pub fn summarise_cause(cause: Option<&str>, regions: &[NoticeRegion]) -> Option<String> {
     let cause = cause?;
     let with_cause = regions.iter().filter(|region| region.reason.as_deref() == Some(cause));
     let region = with_cause.min_by_key(|region| region.state != "down");
-    Some(seen(
+    Some(summarise_failure(
         cause,
         region.and_then(|region| region.message.as_deref()),
         region.and_then(|region| region.failure.as_deref()),
@@ -138,7 +138,7 @@ pub fn seen_by(cause: Option<&str>, regions: &[NoticeRegion]) -> Option<String> 
 }
 
 /// Returns troubleshooting advice for a monitor that its agents can't check.
-pub(super) fn remedy(reason: &str) -> Option<&'static str> {
+pub(super) fn suggested_fix(reason: &str) -> Option<&'static str> {
     Some(match reason {
         "silent" => {
             "Check that the agent's host is running and reaches the control plane (UDP port 4433)."
@@ -151,7 +151,7 @@ pub(super) fn remedy(reason: &str) -> Option<&'static str> {
         }
         TOO_FEW_REGIONS => "Add a region that can check it, or lower `policy.quorum`.",
         REPORT_LOST => "Check that the job has run. Its next report ends this warning.",
-        TOKEN_SERVER => {
+        TOKEN_SERVER_REASON => {
             "Check the token server, and `client_id` and `client_secret` of the monitor."
         }
         "agent_fault" => "The agent has trouble of its own. Read its log on its host.",
@@ -166,8 +166,8 @@ pub(super) fn remedy(reason: &str) -> Option<&'static str> {
 }
 
 /// Returns a short human-readable label for a reason code.
-pub fn phrase(reason: &str) -> String {
-    let ours = match reason {
+pub fn reason_label(reason: &str) -> String {
+    let control_plane_label = match reason {
         "silent" => Some("no agent online"),
         "unassigned" => Some("no agent can make this check"),
         "pending" => Some("no result yet"),
@@ -179,11 +179,11 @@ pub fn phrase(reason: &str) -> String {
         "channel_fails" => Some("accepts no notifications"),
         _ => None,
     };
-    if let Some(ours) = ours.or_else(|| agreement::meaning(reason)) {
-        return ours.to_owned();
+    if let Some(label) = control_plane_label.or_else(|| agreement::describe_reason(reason)) {
+        return label.to_owned();
     }
 
-    let words = match Reason::parse(reason) {
+    let label = match Reason::parse(reason) {
         Some(Reason::DnsNxdomain) => "the name does not exist",
         Some(Reason::DnsNoAddress) => "the name has no address",
         Some(Reason::DnsServfail) => "the name servers fail",
@@ -213,7 +213,7 @@ pub fn phrase(reason: &str) -> String {
         Some(Reason::SomeAddresses) => "some addresses fail",
         _ => return reason.replace('_', " "),
     };
-    words.to_owned()
+    label.to_owned()
 }
 
 #[cfg(test)]
@@ -221,9 +221,9 @@ mod tests {
     use super::*;
 
     #[test]
-    fn a_reason_reads_as_words() {
-        assert_eq!(phrase("connect_refused"), "connection refused");
-        assert_eq!(phrase("tls_weak"), "tls weak");
-        assert_eq!(phrase("from_the_future"), "from the future");
+    fn reason_label_handles_known_and_unknown_codes() {
+        assert_eq!(reason_label("connect_refused"), "connection refused");
+        assert_eq!(reason_label("tls_weak"), "tls weak");
+        assert_eq!(reason_label("from_the_future"), "from the future");
     }
 }

@@ -13,7 +13,7 @@
 use super::escalation::{self, EscalationStep};
 use super::hours::{self, Hours};
 use super::labels::{self, LabelMismatch, Labels};
-use super::limits::ROUTE_CHANNELS;
+use super::limits::MAX_ROUTE_CHANNELS;
 use crate::correlation::{Scope, Verdict};
 use crate::severity::Severity;
 use crate::subject::SubjectKind;
@@ -24,7 +24,7 @@ use serde::{Deserialize, Serialize};
 
 /// The attributes of an incident that determine which channels are notified.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
-pub struct Facts {
+pub struct IncidentAttributes {
     pub subject: SubjectKind,
     /// The name of the monitor, agent or region.
     pub name: String,
@@ -37,10 +37,10 @@ pub struct Facts {
     pub scope: Scope,
 }
 
-impl Facts {
+impl IncidentAttributes {
     /// Returns `true` if the incident only goes to routes that explicitly list its scope or
     /// subject.
-    pub fn quiet(&self) -> bool {
+    pub fn is_low_priority(&self) -> bool {
         match self.subject {
             SubjectKind::Monitor => self.scope == Scope::Local && self.verdict != Verdict::Unknown,
             // Agents and regions escalate to `global` scope after several minutes offline.
@@ -66,7 +66,7 @@ impl Facts {
 pub struct Route {
     pub name: String,
     #[serde(rename = "match", default)]
-    pub matches: Match,
+    pub matcher: RouteMatcher,
     /// Names of the channels to notify.
     pub channels: Vec<String>,
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
@@ -79,7 +79,7 @@ pub struct Route {
 /// The conditions that an incident must meet to match a route. All fields must match.
 #[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(deny_unknown_fields, default)]
-pub struct Match {
+pub struct RouteMatcher {
     /// All of these labels must match exactly. The value `*` matches any value.
     pub labels: Labels,
     /// The severities to match. An empty list matches every severity.
@@ -103,71 +103,71 @@ pub enum Mismatch {
     #[error("its subject is a {0}, which the route must name")]
     Subject(SubjectKind),
     #[error("the route gets an incident of its own, for exactly its labels")]
-    OwnIncident,
+    HasSeparateIncident,
 }
 
-impl Match {
+impl RouteMatcher {
     /// Returns every reason why `incident` doesn't match, or an empty list if it matches.
-    pub fn mismatches(&self, facts: &Facts) -> Vec<Mismatch> {
-        let mut found: Vec<Mismatch> =
-            labels::mismatches(&self.labels, &facts.labels).map(Mismatch::from).collect();
+    pub fn mismatches(&self, incident: &IncidentAttributes) -> Vec<Mismatch> {
+        let mut mismatches: Vec<Mismatch> =
+            labels::mismatches(&self.labels, &incident.labels).map(Mismatch::from).collect();
 
-        let is_asked =
-            facts.subject == SubjectKind::Latency && self.subject.contains(&facts.subject);
-        if is_asked && found.is_empty() && self.labels != facts.labels {
-            found.push(Mismatch::OwnIncident);
+        let wants_latency =
+            incident.subject == SubjectKind::Latency && self.subject.contains(&incident.subject);
+        if wants_latency && mismatches.is_empty() && self.labels != incident.labels {
+            mismatches.push(Mismatch::HasSeparateIncident);
         }
-        if !self.severity.is_empty() && !self.severity.contains(&facts.severity) {
-            found.push(Mismatch::Severity(facts.severity));
+        if !self.severity.is_empty() && !self.severity.contains(&incident.severity) {
+            mismatches.push(Mismatch::Severity(incident.severity));
         }
 
-        let scope = match self.scope.as_slice() {
+        let scope_matches = match self.scope.as_slice() {
             // For subjects other than monitors, listing the subject is enough to match every scope.
-            [] => facts.subject != SubjectKind::Monitor || !facts.quiet(),
-            named => {
+            [] => incident.subject != SubjectKind::Monitor || !incident.is_low_priority(),
+            scopes => {
                 // Treat a failure as `regional` if it only misses the quorum because some regions
                 // have no data.
-                let counts = facts.is_unconfirmed() && named.contains(&Scope::Regional);
-                named.contains(&facts.scope) || counts
+                let counts_as_regional = incident.is_unconfirmed() && scopes.contains(&Scope::Regional);
+                scopes.contains(&incident.scope) || counts_as_regional
             }
         };
-        if !scope {
-            found.push(Mismatch::Scope(facts.scope));
+        if !scope_matches {
+            mismatches.push(Mismatch::Scope(incident.scope));
         }
 
-        let subject = match self.subject.as_slice() {
-            [] => facts.subject == SubjectKind::Monitor,
-            named => named.contains(&facts.subject),
+        let subject_matches = match self.subject.as_slice() {
+            [] => incident.subject == SubjectKind::Monitor,
+            subjects => subjects.contains(&incident.subject),
         };
-        if !subject {
-            found.push(Mismatch::Subject(facts.subject));
+        if !subject_matches {
+            mismatches.push(Mismatch::Subject(incident.subject));
         }
 
-        found
+        mismatches
     }
 }
 
 impl Route {
     /// Validates the route and returns all errors. Doesn't check that its channels exist.
-    pub fn check(&self) -> Vec<FieldProblem> {
+    pub fn validate(&self) -> Vec<FieldProblem> {
         let mut problems = Vec::new();
         if !is_slug(&self.name) {
             problems.push(FieldProblem::new("name", NAME_RULE));
         }
-        problems.extend(labels::check(&self.matches.labels, "match.labels"));
-        repeated(&self.matches.severity, "match.severity", &mut problems);
-        repeated(&self.matches.scope, "match.scope", &mut problems);
-        repeated(&self.matches.subject, "match.subject", &mut problems);
-        problems.extend(check_channels(&self.channels, "channels"));
-        problems.extend(escalation::check(&self.escalate));
-        problems.extend(hours::check(&self.hours));
+        problems.extend(labels::check(&self.matcher.labels, "match.labels"));
+        report_duplicates(&self.matcher.severity, "match.severity", &mut problems);
+        report_duplicates(&self.matcher.scope, "match.scope", &mut problems);
+        report_duplicates(&self.matcher.subject, "match.subject", &mut problems);
+        problems.extend(validate_channel_names(&self.channels, "channels"));
+        problems.extend(escalation::validate(&self.escalate));
+        problems.extend(hours::validate(&self.hours));
         problems
     }
 
     /// Returns when the route's current active period started, or `None` if `now` is outside its
     /// hours.
-    pub fn applies_since(&self, now: Timestamp) -> Option<Timestamp> {
-        if self.hours.is_empty() { Some(Timestamp::MIN) } else { hours::since(&self.hours, now) }
+    pub fn active_since(&self, now: Timestamp) -> Option<Timestamp> {
+        if self.hours.is_empty() { Some(Timestamp::MIN) } else { hours::active_since(&self.hours, now) }
     }
 
     /// Returns the next time after `now` at which the route may become active or inactive.
@@ -186,23 +186,23 @@ impl Route {
 }
 
 /// Validates a list of channel names and returns all errors.
-pub(crate) fn check_channels(names: &[String], field: &str) -> Vec<FieldProblem> {
-    if !(1..=ROUTE_CHANNELS).contains(&names.len()) {
+pub(crate) fn validate_channel_names(names: &[String], field: &str) -> Vec<FieldProblem> {
+    if !(1..=MAX_ROUTE_CHANNELS).contains(&names.len()) {
         return vec![FieldProblem::new(
             field,
-            format!("must be 1 to {ROUTE_CHANNELS} channels by name"),
+            format!("must be 1 to {MAX_ROUTE_CHANNELS} channels by name"),
         )];
     }
 
-    let wrong = names.iter().enumerate().filter(|(_, name)| !is_slug(name));
+    let invalid = names.iter().enumerate().filter(|(_, name)| !is_slug(name));
     let mut problems =
-        wrong.map(|(index, _)| FieldProblem::new(format!("{field}[{index}]"), NAME_RULE)).collect();
-    repeated(names, field, &mut problems);
+        invalid.map(|(index, _)| FieldProblem::new(format!("{field}[{index}]"), NAME_RULE)).collect();
+    report_duplicates(names, field, &mut problems);
     problems
 }
 
 /// Adds an error to `problems` for each duplicate in `list`.
-pub(super) fn repeated<T: PartialEq>(list: &[T], field: &str, problems: &mut Vec<FieldProblem>) {
+pub(super) fn report_duplicates<T: PartialEq>(list: &[T], field: &str, problems: &mut Vec<FieldProblem>) {
     for (index, item) in list.iter().enumerate() {
         if list[..index].contains(item) {
             problems.push(FieldProblem::new(format!("{field}[{index}]"), "must not repeat"));
@@ -211,8 +211,8 @@ pub(super) fn repeated<T: PartialEq>(list: &[T], field: &str, problems: &mut Vec
 }
 
 /// Returns the routes that match `incident`, preserving their order.
-pub fn matching<'a>(routes: impl IntoIterator<Item = &'a Route>, facts: &Facts) -> Vec<&'a Route> {
-    routes.into_iter().filter(|route| route.matches.mismatches(facts).is_empty()).collect()
+pub fn matching_routes<'a>(routes: impl IntoIterator<Item = &'a Route>, incident: &IncidentAttributes) -> Vec<&'a Route> {
+    routes.into_iter().filter(|route| route.matcher.mismatches(incident).is_empty()).collect()
 }
 
 /// The channels to notify.
@@ -224,31 +224,32 @@ pub enum Recipients {
     /// The organisation's default channels.
     Defaults,
     Nobody {
-        why: String,
+        #[serde(rename = "why")]
+reason: String,
     },
 }
 
 /// The reason given when a low-priority incident matches no route.
-pub const NO_ROUTE: &str = "no route names it";
+pub const NO_ROUTE_REASON: &str = "no route names it";
 
 /// Returns the channels to notify about `incident`. `notify` lists the monitor's own channels.
-pub fn recipients<'a>(
+pub fn select_recipients<'a>(
     notify: &[String],
     routes: impl IntoIterator<Item = &'a Route>,
-    facts: &Facts,
+    incident: &IncidentAttributes,
 ) -> Recipients {
-    let own = if facts.quiet() { &[] } else { notify };
-    let routed = matching(routes, facts).into_iter().flat_map(|route| &route.channels);
+    let monitor_channels = if incident.is_low_priority() { &[] } else { notify };
+    let routed = matching_routes(routes, incident).into_iter().flat_map(|route| &route.channels);
     let mut names: Vec<String> = Vec::new();
-    for name in own.iter().chain(routed) {
+    for name in monitor_channels.iter().chain(routed) {
         if !names.contains(name) {
             names.push(name.clone());
         }
     }
 
-    match (names.is_empty(), facts.quiet()) {
+    match (names.is_empty(), incident.is_low_priority()) {
         (false, _) => Recipients::Channels(names),
         (true, false) => Recipients::Defaults,
-        (true, true) => Recipients::Nobody { why: NO_ROUTE.to_owned() },
+        (true, true) => Recipients::Nobody { reason: NO_ROUTE_REASON.to_owned() },
     }
 }

@@ -1,11 +1,11 @@
 //! A sample incident, used to preview notifications and validate templates.
 
 use super::{
-    ChannelConfig, Circumstances, Content, Link, Notice, NoticeKind, NoticeRegion, NoticeSubject,
-    Outgoing, Payload, Templates, compose,
+    ChannelConfig, DeliveryContext, Content, Link, Notice, NoticeKind, NoticeRegion, NoticeSubject,
+    OutgoingMessage, Payload, Templates, compose,
 };
 use crate::ids::{DeliveryId, IncidentId};
-use crate::recovery::{EndFacts, EndKind};
+use crate::recovery::{StoredResolution, EndKind};
 use crate::time::{TimeDelta, Timestamp};
 use hyperverge_protocol::failure::Observed;
 use serde_json::Value;
@@ -22,7 +22,7 @@ pub struct Preview {
 }
 
 /// Previews the notifications that a channel sends when an incident opens, escalates and resolves.
-pub fn previews(
+pub fn build_previews(
     config: &ChannelConfig,
     templates: &Templates,
     name: &str,
@@ -30,35 +30,35 @@ pub fn previews(
 ) -> Vec<Preview> {
     let events = [NoticeKind::Opened, NoticeKind::Widened, NoticeKind::Resolved];
     let preview = |event| {
-        let mut outgoing = Outgoing { channel_name: name.to_owned(), ..outgoing(event, now) };
+        let mut outgoing = OutgoingMessage { channel_name: name.to_owned(), ..sample_message(event, now) };
         templates.apply(&mut outgoing);
         let body = match config.payload(&outgoing) {
             Payload::Http(request) => serde_json::from_str(&request.body).ok(),
-            Payload::Mail => None,
+            Payload::Email => None,
         };
-        let text = super::channels::plain(&outgoing.message);
+        let text = super::channels::format_plain_body(&outgoing.message);
         Preview { event, title: outgoing.message.headline, text, body }
     };
     events.into_iter().map(preview).collect()
 }
 
 /// Returns an outgoing message about the sample incident.
-pub(super) fn outgoing(kind: NoticeKind, now: Timestamp) -> Outgoing {
-    let notice = notice(kind, now);
-    let circumstances = Circumstances { made_at: now, now, replayed: false, standing: None };
-    let mut message = compose(&notice, None, &circumstances);
+pub(super) fn sample_message(kind: NoticeKind, now: Timestamp) -> OutgoingMessage {
+    let notice = sample_notice(kind, now);
+    let context = DeliveryContext { created_at: now, now, replayed: false, incident_state: None };
+    let mut message = compose(&notice, None, &context);
     if kind != NoticeKind::Resolved {
         let action =
             |label, path| Link { label, url: format!("https://hyperverge.example/{path}/…") };
         message.actions = vec![action("Acknowledge", "acknowledge"), action("Silence", "silence")];
     }
 
-    Outgoing {
+    OutgoingMessage {
         id: DeliveryId::nil(),
         channel_name: String::new(),
         recipient: String::new(),
         message,
-        content: Content::Notice(Box::new(notice), circumstances),
+        content: Content::Notice(Box::new(notice), context),
         channel_id: None,
         opening_id: None,
         reference: None,
@@ -66,21 +66,21 @@ pub(super) fn outgoing(kind: NoticeKind, now: Timestamp) -> Outgoing {
     }
 }
 
-pub(super) fn notice(kind: NoticeKind, now: Timestamp) -> Notice {
-    let is_over = kind == NoticeKind::Resolved;
+pub(super) fn sample_notice(kind: NoticeKind, now: Timestamp) -> Notice {
+    let is_resolved = kind == NoticeKind::Resolved;
     let failing = if kind == NoticeKind::Opened { 2 } else { 3 };
     let region = |(index, name): (usize, &str)| {
-        let is_down = !is_over && index < failing;
+        let is_down = !is_resolved && index < failing;
         NoticeRegion {
             region: name.to_owned(),
             state: if is_down { "down" } else { "up" }.to_owned(),
-            since_ms: Some(now.saturating_sub(TimeDelta::from_secs(90))),
+            since: Some(now.saturating_sub(TimeDelta::from_secs(90))),
             reason: is_down.then(|| "status".to_owned()),
             message: is_down.then(|| "answered 503, expected 200-299".to_owned()),
             failure: is_down.then(|| Box::new(Observed::HttpStatus(503).into())),
         }
     };
-    let summary = match is_over {
+    let summary = match is_resolved {
         true => "checkout-api is up again after 1m 30s".to_owned(),
         false => format!("checkout-api is down in {failing} of 3 regions"),
     };
@@ -102,22 +102,22 @@ pub(super) fn notice(kind: NoticeKind, now: Timestamp) -> Notice {
         summary,
         cause: Some("status".to_owned()),
         regions: ["eu-west", "us-east", "ap-south"].into_iter().enumerate().map(region).collect(),
-        started_at_ms: now.saturating_sub(TimeDelta::from_secs(90)),
-        opened_at_ms: now.saturating_sub(TimeDelta::from_secs(85)),
-        resolved_at_ms: is_over.then_some(now),
-        end: is_over.then(|| EndFacts { kind: EndKind::Recovered, reason: None }.into()),
-        recovered_at_ms: None,
+        started_at: now.saturating_sub(TimeDelta::from_secs(90)),
+        opened_at: now.saturating_sub(TimeDelta::from_secs(85)),
+        resolved_at: is_resolved.then_some(now),
+        end: is_resolved.then(|| StoredResolution { kind: EndKind::Recovered, reason: None }.into()),
+        recovered_at: None,
         title: None,
         runbook: Some("https://wiki.example.com/checkout".to_owned()),
         opening_included: false,
         incident_url: "https://hyperverge.example/#incident-…".to_owned(),
         group: None,
         affected: None,
-        collected: None,
+        digest: None,
         output: None,
         follow_up: None,
         is_partial: false,
-        is_raised: false,
+        severity_increased: false,
         is_low_priority: false,
     }
 }

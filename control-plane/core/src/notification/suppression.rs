@@ -5,8 +5,8 @@
 //! its resolution too.
 
 use super::labels::{self, ANY, Labels};
-use super::limits::{SUPPRESSION_LONGEST_MS, SUPPRESSION_MONITORS, SUPPRESSION_TEXT_CHARS};
-use super::route::{Facts, repeated};
+use super::limits::{MAX_SUPPRESSION_DURATION, MAX_SUPPRESSION_MONITORS, MAX_SUPPRESSION_TEXT_CHARS};
+use super::route::{IncidentAttributes, report_duplicates};
 use crate::ids::{IncidentId, SuppressionId};
 use crate::subject::SubjectKind;
 use crate::time::{TimeDelta, Timestamp};
@@ -28,17 +28,17 @@ pub struct Matchers {
 impl Matchers {
     /// Returns `true` if notifications about `incident` should be suppressed. Entries in `monitors`
     /// never match an agent or region with the same name.
-    pub fn take(&self, facts: &Facts) -> bool {
-        (facts.subject == SubjectKind::Monitor || self.monitors.is_empty())
-            && self.take_monitor(&facts.name, &facts.labels)
+    pub fn matches_incident(&self, incident: &IncidentAttributes) -> bool {
+        (incident.subject == SubjectKind::Monitor || self.monitors.is_empty())
+            && self.matches_monitor(&incident.name, &incident.labels)
     }
 
     /// Returns `true` if notifications about the monitor with this name and these labels should be
     /// suppressed.
-    pub fn take_monitor(&self, name: &str, labels: &Labels) -> bool {
-        let is_named = |one: &String| one == ANY || one == name;
+    pub fn matches_monitor(&self, name: &str, labels: &Labels) -> bool {
+        let matches_name = |pattern: &String| pattern == ANY || pattern == name;
         !self.is_empty()
-            && (self.monitors.is_empty() || self.monitors.iter().any(is_named))
+            && (self.monitors.is_empty() || self.monitors.iter().any(matches_name))
             && labels::has_labels(labels, &self.labels)
     }
 
@@ -47,11 +47,11 @@ impl Matchers {
         self.labels.is_empty() && self.monitors.is_empty()
     }
 
-    fn check(&self, problems: &mut Vec<FieldProblem>) {
+    fn validate(&self, problems: &mut Vec<FieldProblem>) {
         problems.extend(labels::check(&self.labels, "matchers.labels"));
-        if self.monitors.len() > SUPPRESSION_MONITORS {
-            let rule = format!("must be at most {SUPPRESSION_MONITORS} monitors");
-            problems.push(FieldProblem::new("matchers.monitors", rule));
+        if self.monitors.len() > MAX_SUPPRESSION_MONITORS {
+            let message = format!("must be at most {MAX_SUPPRESSION_MONITORS} monitors");
+            problems.push(FieldProblem::new("matchers.monitors", message));
             return;
         }
 
@@ -61,7 +61,7 @@ impl Matchers {
                 problems.push(FieldProblem::new(field, "must be a monitor's name or `*`"));
             }
         }
-        repeated(&self.monitors, "matchers.monitors", problems);
+        report_duplicates(&self.monitors, "matchers.monitors", problems);
     }
 }
 
@@ -83,53 +83,53 @@ pub struct Suppression {
 
 impl Suppression {
     /// Validates the suppression as of `now`, and returns all errors.
-    pub fn check(&self, now: Timestamp) -> Vec<FieldProblem> {
+    pub fn validate(&self, now: Timestamp) -> Vec<FieldProblem> {
         let field = match self.kind {
             SuppressionKind::Silence => "comment",
             SuppressionKind::Maintenance => "name",
         };
 
         let mut problems: Vec<FieldProblem> =
-            line_problem(field, &self.text, SUPPRESSION_TEXT_CHARS).into_iter().collect();
-        self.matchers.check(&mut problems);
+            validate_single_line(field, &self.text, MAX_SUPPRESSION_TEXT_CHARS).into_iter().collect();
+        self.matchers.validate(&mut problems);
         if self.matchers.is_empty() && self.incident_id.is_none() {
-            let rule = "must name a label or a monitor; the monitor `*` is every monitor";
-            problems.push(FieldProblem::new("matchers", rule));
+            let message = "must name a label or a monitor; the monitor `*` is every monitor";
+            problems.push(FieldProblem::new("matchers", message));
         }
-        check_times(self.starts_at, self.ends_at, now, &mut problems);
+        validate_times(self.starts_at, self.ends_at, now, &mut problems);
         problems
     }
 }
 
-fn check_times(
+fn validate_times(
     starts_at: Timestamp,
     ends_at: Timestamp,
     now: Timestamp,
     problems: &mut Vec<FieldProblem>,
 ) {
-    let rule = if ends_at <= starts_at {
+    let message = if ends_at <= starts_at {
         "must be after starts_at".to_owned()
     } else if ends_at <= now {
         "must be in the future".to_owned()
-    } else if ends_at.saturating_since(starts_at) > SUPPRESSION_LONGEST_MS {
+    } else if ends_at.saturating_since(starts_at) > MAX_SUPPRESSION_DURATION {
         format!(
             "must be within {} days of starts_at",
-            SUPPRESSION_LONGEST_MS / TimeDelta::from_days(1)
+            MAX_SUPPRESSION_DURATION / TimeDelta::from_days(1)
         )
     } else {
         return;
     };
-    problems.push(FieldProblem::new("ends_at", rule));
+    problems.push(FieldProblem::new("ends_at", message));
 }
 
 /// Returns an error if `text` is blank, spans several lines or is longer than `max_chars`.
-pub fn line_problem(field: &str, text: &str, most: usize) -> Option<FieldProblem> {
-    let fits = (1..=most).contains(&text.chars().count())
+pub fn validate_single_line(field: &str, text: &str, max_chars: usize) -> Option<FieldProblem> {
+    let is_valid = (1..=max_chars).contains(&text.chars().count())
         && !text.chars().any(char::is_control)
         && !text.trim().is_empty();
-    (!fits).then(|| {
-        let rule = format!("must be 1 to {most} characters of one line");
-        FieldProblem::new(field, rule)
+    (!is_valid).then(|| {
+        let message = format!("must be 1 to {max_chars} characters of one line");
+        FieldProblem::new(field, message)
     })
 }
 
@@ -156,32 +156,32 @@ pub struct ActiveSuppression {
 /// that ends last.
 pub fn matching_suppression(
     suppressions: &[Suppression],
-    facts: &Facts,
+    incident: &IncidentAttributes,
     now: Timestamp,
 ) -> Option<ActiveSuppression> {
-    incident_suppression(suppressions, facts, &[], now)
+    incident_suppression(suppressions, incident, &[], now)
 }
 
 /// Like `matching_suppression`, but also considers suppressions that target a specific incident.
 /// `ids` contains the IDs of the incident and its group's lead.
 pub fn incident_suppression(
     suppressions: &[Suppression],
-    facts: &Facts,
+    incident: &IncidentAttributes,
     ids: &[IncidentId],
     now: Timestamp,
 ) -> Option<ActiveSuppression> {
-    let active = suppressions.iter().filter(|one| one.starts_at <= now && now < one.ends_at);
-    let matching = active.filter(|one| {
-        one.incident_id.is_some_and(|id| ids.contains(&id)) || one.matchers.take(facts)
+    let active = suppressions.iter().filter(|suppression| suppression.starts_at <= now && now < suppression.ends_at);
+    let matching = active.filter(|suppression| {
+        suppression.incident_id.is_some_and(|id| ids.contains(&id)) || suppression.matchers.matches_incident(incident)
     });
 
     // `max` compares every field, so the result doesn't depend on the order of `suppressions`.
     matching
-        .map(|one| ActiveSuppression {
-            until: one.ends_at,
-            kind: one.kind,
-            id: one.id,
-            name: one.text.clone(),
+        .map(|suppression| ActiveSuppression {
+            until: suppression.ends_at,
+            kind: suppression.kind,
+            id: suppression.id,
+            name: suppression.text.clone(),
         })
         .max()
 }

@@ -7,7 +7,7 @@ use crate::words::words;
 use std::ops::Range;
 
 /// Number of intervals in a burn-down curve.
-const STEPS: i64 = 60;
+const CURVE_STEPS: i64 = 60;
 
 /// Whether an SLO is being met.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
@@ -36,21 +36,21 @@ pub struct Budget {
 }
 
 impl Budget {
-    pub fn of(
+    pub fn from_timeline(
         timeline: &Timeline,
         target: Target,
         window: &Range<Timestamp>,
         now: Timestamp,
     ) -> Self {
-        let time = timeline.spent(window.start..window.end.min(now));
+        let time = timeline.time_spent(window.start..window.end.min(now));
         Self {
             time,
-            allowed_ms: target.allowed(time.known() + (window.end - now).max(TimeDelta::ZERO)),
+            allowed_ms: target.allowed_downtime(time.known_time() + (window.end - now).max(TimeDelta::ZERO)),
         }
     }
 
     pub fn status(&self) -> ObjectiveStatus {
-        if self.time.known() == TimeDelta::ZERO {
+        if self.time.known_time() == TimeDelta::ZERO {
             ObjectiveStatus::Unknown
         } else if self.time.down.as_millis() as f64 <= self.allowed_ms {
             ObjectiveStatus::Met
@@ -60,8 +60,8 @@ impl Budget {
     }
 
     /// Returns the status of an ongoing window, which is only `met` if there is currently data.
-    pub fn present_status(&self, present: State) -> ObjectiveStatus {
-        match (self.status(), present) {
+    pub fn current_status(&self, current_state: State) -> ObjectiveStatus {
+        match (self.status(), current_state) {
             (ObjectiveStatus::Met, State::Unchecked | State::Unknown | State::Unresolved) => {
                 ObjectiveStatus::Unknown
             }
@@ -71,27 +71,27 @@ impl Budget {
 
     /// Returns the fraction of the budget that remains, rounded down. This is negative if the SLO
     /// is missed.
-    pub fn left(&self) -> Option<f64> {
-        self.left_after(self.time)
+    pub fn remaining_fraction(&self) -> Option<f64> {
+        self.remaining_after(self.time)
     }
 
     /// Returns the remaining fraction of the budget at evenly spaced times across `range`,
     /// including both ends.
-    pub fn curve(&self, timeline: &Timeline, range: &Range<Timestamp>) -> Vec<Option<f64>> {
-        let moments =
-            (0..=STEPS).map(|step| range.start + (range.end - range.start) * step / STEPS);
-        moments
+    pub fn burn_down_curve(&self, timeline: &Timeline, range: &Range<Timestamp>) -> Vec<Option<f64>> {
+        let sample_times =
+            (0..=CURVE_STEPS).map(|step| range.start + (range.end - range.start) * step / CURVE_STEPS);
+        sample_times
             .map(|at| {
-                self.left_after(
-                    timeline.spent(range.start..at.max(range.start + TimeDelta::MILLISECOND)),
+                self.remaining_after(
+                    timeline.time_spent(range.start..at.max(range.start + TimeDelta::MILLISECOND)),
                 )
             })
             .collect()
     }
 
-    fn left_after(&self, time: TimeSpent) -> Option<f64> {
-        let left = (self.allowed_ms - time.down.as_millis() as f64) * 1e6 / self.allowed_ms;
-        let left = if time.down == TimeDelta::ZERO { 1.0 } else { left.floor() / 1e6 };
-        (time.known() > TimeDelta::ZERO).then_some(left)
+    fn remaining_after(&self, time: TimeSpent) -> Option<f64> {
+        let millionths = (self.allowed_ms - time.down.as_millis() as f64) * 1e6 / self.allowed_ms;
+        let remaining = if time.down == TimeDelta::ZERO { 1.0 } else { millionths.floor() / 1e6 };
+        (time.known_time() > TimeDelta::ZERO).then_some(remaining)
     }
 }

@@ -7,65 +7,65 @@
 use super::Target;
 use crate::severity::Severity;
 use crate::time::{TimeDelta, Timestamp};
-use crate::time_text::elapsed;
+use crate::time_text::format_elapsed;
 use crate::uptime::{State, Timeline};
 
-const HOUR_MS: TimeDelta = TimeDelta::from_hours(1);
+const HOUR: TimeDelta = TimeDelta::from_hours(1);
 /// The longest window used by any burn rate rule.
-pub const LOOK_BACK_MS: TimeDelta = TimeDelta::from_hours(72);
+pub const MAX_BURN_WINDOW: TimeDelta = TimeDelta::from_hours(72);
 /// Isolated slow checks are treated as noise, and don't alert, unless a rule's window contains at
 /// least this many.
-const SCATTERED_CHECKS: usize = 10;
+const MIN_ISOLATED_SLOW_CHECKS: usize = 10;
 
 /// A rule that fires when the burn rate over a window exceeds a threshold.
 #[derive(Debug, Clone, Copy, PartialEq)]
 pub struct BurnRule {
-    pub window_ms: TimeDelta,
-    rate: f64,
+    pub window: TimeDelta,
+    threshold: f64,
     pub severity: Severity,
 }
 
 impl BurnRule {
     /// Returns the short window, which must also exceed the threshold so that the alert clears soon
     /// after the problem ends.
-    fn short_window_ms(self) -> TimeDelta {
-        self.window_ms / 12
+    fn short_window(self) -> TimeDelta {
+        self.window / 12
     }
 
     pub(super) fn reason(self) -> String {
-        let [long, short] = [self.window_ms, self.short_window_ms()].map(elapsed);
-        format!("the burn rates of the last {long} and {short} are above {}", self.rate)
+        let [long, short] = [self.window, self.short_window()].map(format_elapsed);
+        format!("the burn rates of the last {long} and {short} are above {}", self.threshold)
     }
 }
 
 /// The burn rate rules, most urgent first.
 pub const RULES: [BurnRule; 4] = [
-    BurnRule { window_ms: HOUR_MS, rate: 14.4, severity: Severity::Critical },
-    BurnRule { window_ms: TimeDelta::from_hours(6), rate: 6.0, severity: Severity::Critical },
-    BurnRule { window_ms: TimeDelta::from_hours(24), rate: 3.0, severity: Severity::Warning },
-    BurnRule { window_ms: LOOK_BACK_MS, rate: 1.0, severity: Severity::Warning },
+    BurnRule { window: HOUR, threshold: 14.4, severity: Severity::Critical },
+    BurnRule { window: TimeDelta::from_hours(6), threshold: 6.0, severity: Severity::Critical },
+    BurnRule { window: TimeDelta::from_hours(24), threshold: 3.0, severity: Severity::Warning },
+    BurnRule { window: MAX_BURN_WINDOW, threshold: 1.0, severity: Severity::Warning },
 ];
 
 /// Returns the burn rate over the window that ends at `now`, or `None` if there is no data.
 ///
 /// The rate is relative to the whole window, so that a new monitor's first few minutes can't
 /// produce a huge value.
-pub fn rate(
+pub fn burn_rate(
     timeline: &Timeline,
     target: Target,
-    window_ms: TimeDelta,
+    window: TimeDelta,
     now: Timestamp,
 ) -> Option<f64> {
-    let time = timeline.spent(now - window_ms..now);
-    (time.known() > TimeDelta::ZERO)
-        .then(|| time.down.as_millis() as f64 / target.allowed(window_ms))
+    let time = timeline.time_spent(now - window..now);
+    (time.known_time() > TimeDelta::ZERO)
+        .then(|| time.down.as_millis() as f64 / target.allowed_downtime(window))
 }
 
 /// The recent history of an SLO's monitors. In these timelines, `Degraded` marks isolated slow
 /// checks.
 #[derive(Debug, Clone, Default)]
-pub struct RecentPast {
-    pub all: Timeline,
+pub struct RecentHistory {
+    pub timeline: Timeline,
     /// The timeline excluding outages that users were already notified of.
     pub unnotified: Timeline,
     /// The outages that users were notified of, marked as `Down`.
@@ -74,49 +74,49 @@ pub struct RecentPast {
 
 /// A burn rate rule that is firing.
 #[derive(Debug, Clone, Copy, PartialEq)]
-pub struct Burn {
+pub struct BurnAlert {
     pub rule: BurnRule,
     pub rate: f64,
     /// Total downtime within the rule's window, which started at `since`.
-    pub bad_ms: TimeDelta,
+    pub downtime: TimeDelta,
     pub since: Timestamp,
 }
 
-impl RecentPast {
-    pub(super) fn worst<'a>(parts: &(impl Iterator<Item = &'a Self> + Clone)) -> Self {
-        let worst = |of: fn(&Self) -> &Timeline| Timeline::worst(parts.clone().map(of));
+impl RecentHistory {
+    pub(super) fn merge_worst<'a>(parts: &(impl Iterator<Item = &'a Self> + Clone)) -> Self {
+        let worst = |select: fn(&Self) -> &Timeline| Timeline::merge_worst(parts.clone().map(select));
         Self {
-            all: worst(|it| &it.all),
-            unnotified: worst(|it| &it.unnotified),
-            notified: worst(|it| &it.notified),
+            timeline: worst(|part| &part.timeline),
+            unnotified: worst(|part| &part.unnotified),
+            notified: worst(|part| &part.notified),
         }
     }
 
-    pub(super) fn has_bad_time(&self, now: Timestamp) -> bool {
-        let time = self.unnotified.spent(now - LOOK_BACK_MS..now);
+    pub(super) fn has_consumed_budget(&self, now: Timestamp) -> bool {
+        let time = self.unnotified.time_spent(now - MAX_BURN_WINDOW..now);
         time.down + time.degraded > TimeDelta::ZERO
     }
 
     /// Returns the most urgent burn rate rule that is firing, if any.
-    pub fn burn(&self, target: Target, now: Timestamp) -> Option<Burn> {
+    pub fn find_alert(&self, target: Target, now: Timestamp) -> Option<BurnAlert> {
         RULES.into_iter().find_map(|rule| {
-            let window = now - rule.window_ms..now;
+            let window = now - rule.window..now;
             // Don't page users again for an outage that they already know about, but do warn them
             // if outages keep recurring.
-            let repeats = self.notified.outages(window.clone()).nth(1).is_some();
-            let counts_all = repeats && rule.severity == Severity::Warning;
-            let timeline = if counts_all { &self.all } else { &self.unnotified };
+            let has_repeated_outages = self.notified.outages(window.clone()).nth(1).is_some();
+            let include_notified = has_repeated_outages && rule.severity == Severity::Warning;
+            let timeline = if include_notified { &self.timeline } else { &self.unnotified };
 
-            let mut scattered = timeline.spans(window.clone()).filter(|it| it.1 == State::Degraded);
-            let timeline = &match scattered.nth(SCATTERED_CHECKS - 1) {
-                Some(_) => timeline.replaced(State::Degraded, State::Down),
+            let mut slow_spans = timeline.spans(window.clone()).filter(|span| span.1 == State::Degraded);
+            let timeline = &match slow_spans.nth(MIN_ISOLATED_SLOW_CHECKS - 1) {
+                Some(_) => timeline.replace_state(State::Degraded, State::Down),
                 None => timeline.clone(),
             };
 
-            let too_high = |ms| rate(timeline, target, ms, now).filter(|it| *it > rule.rate);
-            let rate = too_high(rule.short_window_ms()).and(too_high(rule.window_ms))?;
+            let excessive_rate = |window_len| burn_rate(timeline, target, window_len, now).filter(|value| *value > rule.threshold);
+            let rate = excessive_rate(rule.short_window()).and(excessive_rate(rule.window))?;
             let since = timeline.outages(window.clone()).next()?.start;
-            Some(Burn { rule, rate, bad_ms: timeline.spent(window).down, since })
+            Some(BurnAlert { rule, rate, downtime: timeline.time_spent(window).down, since })
         })
     }
 }

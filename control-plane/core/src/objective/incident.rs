@@ -1,14 +1,14 @@
 //! Incidents for SLOs whose error budget is burning too fast.
 
-use super::burn::Burn;
-use super::{Budget, ObjectivePast, ObjectiveSpec};
+use super::burn::BurnAlert;
+use super::{Budget, ObjectiveHistory, ObjectiveSpec};
 use crate::correlation::Verdict;
 use crate::ids::ChannelId;
-use crate::incident::{Closing, Condition, Details, Failure, Open};
-use crate::recovery::{Ending, Observation, Proof};
+use crate::incident::{Resolution, Condition, Details, Failure, OpenIncident};
+use crate::recovery::{ClosureReason, Observation, Proof};
 use crate::severity::Severity;
 use crate::time::{TimeDelta, Timestamp};
-use crate::time_text::elapsed;
+use crate::time_text::format_elapsed;
 use crate::uptime::State;
 use std::collections::BTreeSet;
 
@@ -20,95 +20,95 @@ const REASON: &str = "burn rates count the time that was bad by the quorum";
 /// as outages.
 pub fn condition(
     (spec, budget): (&ObjectiveSpec, &Budget),
-    (past, spared): (&ObjectivePast, &BTreeSet<ChannelId>),
-    open: Option<&Open>,
+    (history, exempt_channels): (&ObjectiveHistory, &BTreeSet<ChannelId>),
+    open: Option<&OpenIncident>,
     now: Timestamp,
 ) -> Condition {
-    let closing = |news: &str| closing(&spec.name, open, news);
+    let resolution = |outcome: &str| build_resolution(&spec.name, open, outcome);
     if !spec.alerts {
-        return closing("has its alerts turned off").because(Ending::RuleOff);
+        return resolution("has its alerts turned off").resolve_without_recovery(ClosureReason::RuleDisabled);
     }
-    if past.has_open_outage {
-        return Condition::Unseen;
+    if history.has_open_outage {
+        return Condition::Unchanged;
     }
-    if past.recent.all.at(now - TimeDelta::MILLISECOND) == State::Unchecked {
-        return closing("has no monitor that is checked").because(Ending::Unobserved);
+    if history.recent.timeline.state_at(now - TimeDelta::MILLISECOND) == State::Unchecked {
+        return resolution("has no monitor that is checked").resolve_without_recovery(ClosureReason::Unobserved);
     }
 
-    if let Some(burn) = past.recent.burn(spec.target, now) {
-        let mut failure = failure(spec, budget, &burn);
-        failure.details.spared.clone_from(spared);
+    if let Some(alert) = history.recent.find_alert(spec.target, now) {
+        let mut failure = build_failure(spec, budget, &alert);
+        failure.details.exempt_channels.clone_from(exempt_channels);
         return failure.into();
     }
 
-    let Some(open) = open.filter(|_| past.unsuppressed.burn(spec.target, now).is_none()) else {
-        return Condition::Unseen;
+    let Some(open) = open.filter(|_| history.unsuppressed.find_alert(spec.target, now).is_none()) else {
+        return Condition::Unchanged;
     };
-    if open.details.definition.as_ref().is_some_and(|then| *then != definition(spec)) {
-        let news = "was changed, and its new definition causes no alert";
-        return closing(news).because(Ending::Changed);
+    if open.details.definition.as_ref().is_some_and(|previous| *previous != serialise_definition(spec)) {
+        let outcome = "was changed, and its new definition causes no alert";
+        return resolution(outcome).resolve_without_recovery(ClosureReason::SubjectChanged);
     }
-    if past.lost_failure_at.is_some_and(|at| at > open.started_at) {
-        return closing("no longer checks a monitor that used its error budget")
-            .because(Ending::Unobserved);
+    if history.failing_monitor_removed_at.is_some_and(|at| at > open.started_at) {
+        return resolution("no longer checks a monitor that used its error budget")
+            .resolve_without_recovery(ClosureReason::Unobserved);
     }
 
-    let good_at = (past.unsuppressed.all.at(now - TimeDelta::MILLISECOND) == State::Up)
+    let healthy_at = (history.unsuppressed.timeline.state_at(now - TimeDelta::MILLISECOND) == State::Up)
         .then_some(now - TimeDelta::MILLISECOND);
-    closing(&format!("has stopped using its error budget too fast. {}", rest(budget))).if_proven(
-        Proof::from_observation(good_at.map(Observation::HealthyObjective), open.started_at, now),
+    resolution(&format!("has stopped using its error budget too fast. {}", describe_remaining_budget(budget))).resolve_if_recovered(
+        Proof::from_observation(healthy_at.map(Observation::HealthyObjective), open.started_at, now),
     )
 }
 
 /// Returns the condition for an SLO that has been deleted.
-pub fn deleted(name: &str, open: Option<&Open>) -> Condition {
-    closing(name, open, "was deleted").because(Ending::Deleted)
+pub fn deleted_condition(name: &str, open: Option<&OpenIncident>) -> Condition {
+    build_resolution(name, open, "was deleted").resolve_without_recovery(ClosureReason::Deleted)
 }
 
-fn failure(spec: &ObjectiveSpec, budget: &Budget, burn: &Burn) -> Failure {
-    let severity = burn.rule.severity;
+fn build_failure(spec: &ObjectiveSpec, budget: &Budget, alert: &BurnAlert) -> Failure {
+    let severity = alert.rule.severity;
     let details = Details {
         stage: severity as i64,
         members: [spec.title.as_ref().unwrap_or(&spec.name).clone()].into(),
-        definition: Some(definition(spec)),
+        definition: Some(serialise_definition(spec)),
         ..Details::default()
     };
     let failure =
-        Failure::warning(CAUSE, summary(spec, budget, burn), burn.since, &burn.rule.reason());
+        Failure::warning(CAUSE, summary(spec, budget, alert), alert.since, &alert.rule.reason());
     Failure { verdict: Verdict::Degraded, severity, details, ..failure }
 }
 
-fn definition(spec: &ObjectiveSpec) -> String {
+fn serialise_definition(spec: &ObjectiveSpec) -> String {
     serde_json::json!([spec.target, spec.latency, spec.monitors, spec.labels]).to_string()
 }
 
-fn summary(spec: &ObjectiveSpec, budget: &Budget, burn: &Burn) -> String {
-    let fault = spec.latency.map_or("down".to_owned(), |it| format!("slower than {it} or down"));
+fn summary(spec: &ObjectiveSpec, budget: &Budget, alert: &BurnAlert) -> String {
+    let violation = spec.latency.map_or("down".to_owned(), |latency| format!("slower than {latency} or down"));
     format!(
-        "{} was {fault} for {} of the last {}, which is {:.1} times what its objective of {}% allows. {}",
+        "{} was {violation} for {} of the last {}, which is {:.1} times what its objective of {}% allows. {}",
         spec.title.as_ref().unwrap_or(&spec.name),
-        elapsed(burn.bad_ms),
-        elapsed(burn.rule.window_ms),
-        burn.rate,
+        format_elapsed(alert.downtime),
+        format_elapsed(alert.rule.window),
+        alert.rate,
         spec.target.percent(),
-        rest(budget),
+        describe_remaining_budget(budget),
     )
 }
 
-fn rest(budget: &Budget) -> String {
-    match budget.left() {
-        Some(left) if left > 0.0 => {
-            format!("{}% of the error budget is left", (left * 100.0).floor())
+fn describe_remaining_budget(budget: &Budget) -> String {
+    match budget.remaining_fraction() {
+        Some(remaining) if remaining > 0.0 => {
+            format!("{}% of the error budget is left", (remaining * 100.0).floor())
         }
         Some(_) => "The error budget is used up".to_owned(),
         None => "Its window has no data yet".to_owned(),
     }
 }
 
-fn closing(name: &str, open: Option<&Open>, news: &str) -> Closing {
+fn build_resolution(name: &str, open: Option<&OpenIncident>, outcome: &str) -> Resolution {
     let is_critical = open.is_some_and(|open| open.details.stage == Severity::Critical as i64);
-    Closing {
+    Resolution {
         severity: if is_critical { Severity::Critical } else { Severity::Warning },
-        ..Closing::new(format!("the objective {name} {news}"), REASON)
+        ..Resolution::for_warning(format!("the objective {name} {outcome}"), REASON)
     }
 }

@@ -18,16 +18,16 @@ mod target;
 mod window;
 
 pub use budget::{Budget, ObjectiveStatus};
-pub use past::{MemberPast, ObjectivePast};
+pub use past::{MemberHistory, ObjectiveHistory};
 pub use target::{InvalidTarget, Target};
 pub use window::{InvalidWindow, Window};
 
 use crate::calendar::Calendar;
-use crate::notification::route::check_channels;
-use crate::notification::suppression::line_problem;
-use crate::notification::{Labels, check_time_zone};
+use crate::notification::route::validate_channel_names;
+use crate::notification::suppression::validate_single_line;
+use crate::notification::{Labels, validate_time_zone};
 use crate::selection::Selection;
-use crate::status_page::TITLE_CHARS;
+use crate::status_page::MAX_TITLE_CHARS;
 use crate::time::Timestamp;
 use hyperverge_protocol::duration::Span;
 use hyperverge_protocol::json::trimmed;
@@ -37,7 +37,7 @@ use serde::{Deserialize, Serialize};
 use std::ops::Range;
 
 /// Maximum latency threshold, which is the longest that any check can take.
-const LONGEST_LATENCY: Span = Span::from_secs(60);
+const MAX_LATENCY: Span = Span::from_secs(60);
 
 /// A service level objective (SLO). Time counts against its error budget whenever any of its
 /// monitors is down or slower than `latency`.
@@ -74,7 +74,7 @@ pub struct ObjectiveSpec {
     pub count_maintenance: bool,
     /// Whether to open an incident when the error budget is being used too quickly. Defaults to
     /// `true`.
-    #[serde(default = "enabled")]
+    #[serde(default = "default_true")]
     pub alerts: bool,
     /// The channels to notify. If this is empty and no route matches, the default channels are
     /// notified.
@@ -82,7 +82,7 @@ pub struct ObjectiveSpec {
     pub notify: Vec<String>,
 }
 
-fn enabled() -> bool {
+fn default_true() -> bool {
     true
 }
 
@@ -98,17 +98,17 @@ impl ObjectiveSpec {
 
     /// Validates the spec and returns all errors. Doesn't check that its monitors and channels
     /// exist.
-    pub fn check(&self) -> Vec<FieldProblem> {
-        let mut problems = self.selection().check_required();
+    pub fn validate(&self) -> Vec<FieldProblem> {
+        let mut problems = self.selection().validate_non_empty();
         problems.extend((!is_slug(&self.name)).then(|| FieldProblem::new("name", NAME_RULE)));
-        problems.extend(self.title.iter().filter_map(|it| line_problem("title", it, TITLE_CHARS)));
-        problems.extend(self.time_zone.as_deref().and_then(check_time_zone));
-        if self.latency.is_some_and(|it| it.0.is_zero() || it > LONGEST_LATENCY) {
+        problems.extend(self.title.iter().filter_map(|title| validate_single_line("title", title, MAX_TITLE_CHARS)));
+        problems.extend(self.time_zone.as_deref().and_then(validate_time_zone));
+        if self.latency.is_some_and(|latency| latency.0.is_zero() || latency > MAX_LATENCY) {
             problems
-                .push(FieldProblem::new("latency", format!("must be 1ms to {LONGEST_LATENCY}")));
+                .push(FieldProblem::new("latency", format!("must be 1ms to {MAX_LATENCY}")));
         }
         if !self.notify.is_empty() {
-            problems.extend(check_channels(&self.notify, "notify"));
+            problems.extend(validate_channel_names(&self.notify, "notify"));
         }
         problems
     }

@@ -20,23 +20,23 @@ impl Target {
     }
 
     /// Returns the target as a fraction between 0 and 1.
-    pub fn share(self) -> f64 {
+    pub fn fraction(self) -> f64 {
         self.0 as f64 / 1e6
     }
 
     /// Returns the downtime allowed in a period of the given length, in milliseconds.
-    pub fn allowed(self, ms: TimeDelta) -> f64 {
-        (i128::from(ms.as_millis()) * i128::from(MILLION - self.0)) as f64 / 1e6
+    pub fn allowed_downtime(self, period: TimeDelta) -> f64 {
+        (i128::from(period.as_millis()) * i128::from(MILLION - self.0)) as f64 / 1e6
     }
 
-    fn of_percent(percent: f64) -> Result<Self, InvalidTarget> {
+    fn from_percent(percent: f64) -> Result<Self, InvalidTarget> {
         let millionths = (percent * 1e4).round();
-        let fits = (percent * 1e4 - millionths).abs() < 1e-6 && percent > 1.0 && millionths < 1e6;
-        fits.then_some(Self(millionths as i64)).ok_or(InvalidTarget)
+        let is_valid = (percent * 1e4 - millionths).abs() < 1e-6 && percent > 1.0 && millionths < 1e6;
+        is_valid.then_some(Self(millionths as i64)).ok_or(InvalidTarget)
     }
 
-    fn of_number(number: f64) -> Result<Self, InvalidTarget> {
-        Self::of_percent(if number <= 1.0 { number * 100.0 } else { number })
+    fn from_fraction_or_percent(number: f64) -> Result<Self, InvalidTarget> {
+        Self::from_percent(if number <= 1.0 { number * 100.0 } else { number })
     }
 }
 
@@ -44,10 +44,10 @@ impl std::str::FromStr for Target {
     type Err = InvalidTarget;
 
     fn from_str(text: &str) -> Result<Self, Self::Err> {
-        let number = |text: &str| text.trim().replace(',', ".").parse().map_err(|_| InvalidTarget);
+        let parse_number = |text: &str| text.trim().replace(',', ".").parse().map_err(|_| InvalidTarget);
         match text.trim().strip_suffix('%') {
-            Some(percent) => Self::of_percent(number(percent)?),
-            None => Self::of_number(number(text)?),
+            Some(percent) => Self::from_percent(parse_number(percent)?),
+            None => Self::from_fraction_or_percent(parse_number(text)?),
         }
     }
 }
@@ -82,7 +82,7 @@ impl de::Visitor<'_> for TargetVisitor {
     }
 
     fn visit_f64<E: de::Error>(self, number: f64) -> Result<Target, E> {
-        Target::of_number(number).map_err(E::custom)
+        Target::from_fraction_or_percent(number).map_err(E::custom)
     }
 }
 

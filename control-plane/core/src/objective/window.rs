@@ -6,8 +6,8 @@ use hyperverge_protocol::duration::Span;
 use serde::{Deserialize, Serialize};
 use std::ops::{Range, RangeInclusive};
 
-const DAY_S: u64 = 86_400;
-const LENGTHS: RangeInclusive<Span> = Span::from_secs(3_600)..=Span::from_secs(366 * DAY_S);
+const SECS_PER_DAY: u64 = 86_400;
+const ALLOWED_LENGTHS: RangeInclusive<Span> = Span::from_secs(3_600)..=Span::from_secs(366 * SECS_PER_DAY);
 
 /// An SLO's evaluation window.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize)]
@@ -29,7 +29,7 @@ impl Window {
 
 impl Default for Window {
     fn default() -> Self {
-        Self::Rolling(Span::from_secs(30 * DAY_S))
+        Self::Rolling(Span::from_secs(30 * SECS_PER_DAY))
     }
 }
 
@@ -42,7 +42,7 @@ impl TryFrom<String> for Window {
             _ => text
                 .parse()
                 .ok()
-                .filter(|it| LENGTHS.contains(it))
+                .filter(|length| ALLOWED_LENGTHS.contains(length))
                 .map(Self::Rolling)
                 .ok_or(InvalidWindow),
         }

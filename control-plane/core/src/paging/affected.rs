@@ -1,8 +1,8 @@
 //! Finds the monitors affected by an offline agent or region.
 
 use crate::correlation::Verdict;
-use crate::notification::NoticeAffected;
-use crate::notification::limits::NOTICE_MEMBERS;
+use crate::notification::NoticeAffectedMonitors;
+use crate::notification::limits::MAX_NOTICE_MEMBERS;
 use hyperverge_protocol::monitor::MonitorSpec;
 use std::collections::BTreeSet;
 
@@ -14,28 +14,28 @@ pub struct AffectedMonitors {
     /// Total number of monitors that have no data.
     pub count: usize,
     /// The channels configured on the monitors that have no data.
-    pub notify: BTreeSet<String>,
+    pub channels: BTreeSet<String>,
     /// The channels configured on any of the region's monitors.
-    pub all_notify: BTreeSet<String>,
+    pub all_channels: BTreeSet<String>,
 }
 
 impl AffectedMonitors {
     /// Selects the monitors that run in `region`. `monitors` must contain all enabled monitors,
     /// sorted by name.
-    pub fn of<'a>(
+    pub fn for_region<'a>(
         region: &str,
         monitors: impl Iterator<Item = (&'a MonitorSpec, Verdict)>,
     ) -> Self {
         let mut affected = Self::default();
-        let here = |name: &String| name == "*" || name == region;
-        for (spec, verdict) in monitors.filter(|(spec, _)| spec.regions.iter().any(here)) {
-            affected.all_notify.extend(spec.notify.iter().cloned());
+        let matches_region = |name: &String| name == "*" || name == region;
+        for (spec, verdict) in monitors.filter(|(spec, _)| spec.regions.iter().any(matches_region)) {
+            affected.all_channels.extend(spec.notify.iter().cloned());
             if verdict != Verdict::Unknown {
                 continue;
             }
             affected.count += 1;
-            affected.notify.extend(spec.notify.iter().cloned());
-            if affected.without_data.len() < NOTICE_MEMBERS {
+            affected.channels.extend(spec.notify.iter().cloned());
+            if affected.without_data.len() < MAX_NOTICE_MEMBERS {
                 affected.without_data.push(spec.name.clone());
             }
         }
@@ -43,7 +43,7 @@ impl AffectedMonitors {
     }
 }
 
-impl From<&AffectedMonitors> for NoticeAffected {
+impl From<&AffectedMonitors> for NoticeAffectedMonitors {
     fn from(affected: &AffectedMonitors) -> Self {
         Self { monitors: affected.without_data.clone(), count: affected.count }
     }

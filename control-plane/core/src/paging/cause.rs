@@ -10,11 +10,11 @@ use std::collections::{BTreeMap, BTreeSet};
 
 /// Maximum gap between the starts of incidents with a common cause, before adding the check
 /// interval.
-const TOGETHER_MS: TimeDelta = TimeDelta::from_mins(1);
+const BASE_GROUPING_WINDOW: TimeDelta = TimeDelta::from_mins(1);
 /// Upper limit on the grouping window after adding the check interval.
-const TOGETHER_MOST_MS: TimeDelta = TimeDelta::from_mins(15);
+const MAX_GROUPING_WINDOW: TimeDelta = TimeDelta::from_mins(15);
 
-const BEFORE_UPGRADE: &str = "degraded or without data";
+const UPGRADE_CAUSE_TEXT: &str = "degraded or without data";
 
 /// The kinds of cause that incidents can share, ordered from most to least specific.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord, strum::VariantArray)]
@@ -63,7 +63,7 @@ impl Cause {
     /// A region needs three, because two monitors failing in one region may be a coincidence. A
     /// token server needs one, because the first failure identifies the cause and later incidents
     /// join its alert.
-    pub(super) fn least(&self) -> usize {
+    pub(super) fn min_group_size(&self) -> usize {
         match self.kind {
             CauseKind::TokenServer => 1,
             CauseKind::Region => 3,
@@ -72,9 +72,9 @@ impl Cause {
     }
 
     /// Describes the affected monitors, for example `42 monitors on the host edge.example.com`.
-    pub fn phrase(&self, members: usize) -> String {
+    pub fn describe_members(&self, member_count: usize) -> String {
         let value = &self.value;
-        let shared = match self.kind {
+        let qualifier = match self.kind {
             CauseKind::Parent => format!("that depend on {value}"),
             CauseKind::TokenServer => format!("of the token server {value}"),
             CauseKind::Certificate => format!("that serve the certificate {value:.16}…"),
@@ -86,34 +86,34 @@ impl Cause {
                 "that were degraded or without data before the upgrade".to_owned()
             }
         };
-        format!("{members} monitor{} {shared}", if members == 1 { "" } else { "s" })
+        format!("{member_count} monitor{} {qualifier}", if member_count == 1 { "" } else { "s" })
     }
 
     /// Describes a parent's outage, for example
     /// `gateway is down, and with it 2 monitors that depend on it`.
-    pub(super) fn with_dependants(&self, count: usize) -> String {
-        format!("{} is down, and with it {}", self.value, dependants(count))
+    pub(super) fn describe_parent_outage(&self, count: usize) -> String {
+        format!("{} is down, and with it {}", self.value, format_dependants(count))
     }
 
     /// Describes an ongoing failure, for example
     /// `42 monitors on the host edge.example.com are down`. Pass a `verdict` of `Up` for failures
     /// below the quorum.
-    pub fn sentence(&self, members: usize, verdict: Verdict) -> String {
+    pub fn summary(&self, member_count: usize, verdict: Verdict) -> String {
         let state = match verdict {
             Verdict::Down => "are down",
             Verdict::Degraded => "are degraded",
             Verdict::Up | Verdict::Unknown => "fail",
         };
 
-        let sentence = format!("{} {state}", self.phrase(members));
+        let sentence = format!("{} {state}", self.describe_members(member_count));
         match self.kind {
             CauseKind::Certificate if verdict == Verdict::Degraded => {
-                format!("{} need a new one soon", self.phrase(members))
+                format!("{} need a new one soon", self.describe_members(member_count))
             }
             CauseKind::TokenServer => {
-                format!("{} cannot be checked, because it gives no token", self.phrase(members))
+                format!("{} cannot be checked, because it gives no token", self.describe_members(member_count))
             }
-            CauseKind::Upgrade => format!("{members} monitors are {}", self.value),
+            CauseKind::Upgrade => format!("{member_count} monitors are {}", self.value),
             CauseKind::Region if !self.value.contains(',') => {
                 format!("{sentence}; the network of {} is the likely cause", self.value)
             }
@@ -122,19 +122,19 @@ impl Cause {
     }
 
     /// Describes the failure in the past tense, for a group whose members are all resolved.
-    pub(super) fn past_sentence(&self, members: usize, verdict: Verdict) -> String {
+    pub(super) fn resolved_summary(&self, member_count: usize, verdict: Verdict) -> String {
         let state = match verdict {
             _ if self.kind == CauseKind::TokenServer => "could not be checked",
             Verdict::Down => "were down",
             Verdict::Degraded => "were degraded",
             Verdict::Up | Verdict::Unknown => "failed",
         };
-        format!("{} {state}", self.phrase(members))
+        format!("{} {state}", self.describe_members(member_count))
     }
 }
 
 /// Formats a count of dependent monitors, for example `2 monitors that depend on it`.
-pub(super) fn dependants(count: usize) -> String {
+pub(super) fn format_dependants(count: usize) -> String {
     match count {
         1 => "1 monitor that depends on it".to_owned(),
         _ => format!("{count} monitors that depend on it"),
@@ -142,74 +142,74 @@ pub(super) fn dependants(count: usize) -> String {
 }
 
 /// Returns every cause that `candidate` could share with other incidents.
-pub(super) fn causes(candidate: &Candidate) -> BTreeSet<Cause> {
-    if candidate.before_upgrade {
-        return [Cause::new(CauseKind::Upgrade, BEFORE_UPGRADE)].into();
+pub(super) fn possible_causes(candidate: &Candidate) -> BTreeSet<Cause> {
+    if candidate.predates_upgrade {
+        return [Cause::new(CauseKind::Upgrade, UPGRADE_CAUSE_TEXT)].into();
     }
 
-    let traits = &candidate.traits;
-    let parents = candidate.parents.iter().filter(|parent| may_cause(parent, candidate));
+    let traits = &candidate.attributes;
+    let parents = candidate.parents.iter().filter(|parent| could_have_caused(parent, candidate));
     let parents = parents.map(|parent| &parent.name);
     let regions = (!traits.regions.is_empty())
         .then(|| traits.regions.iter().map(String::as_str).collect::<Vec<_>>().join(", "));
 
-    let of = |kind| move |value: &String| Cause::new(kind, value.clone());
+    let to_cause = |kind| move |value: &String| Cause::new(kind, value.clone());
     parents
-        .map(of(CauseKind::Parent))
-        .chain(traits.token_server.iter().map(of(CauseKind::TokenServer)))
-        .chain(traits.certificate.iter().map(of(CauseKind::Certificate)))
-        .chain(traits.host.iter().map(of(CauseKind::Host)))
-        .chain(traits.addresses.iter().map(of(CauseKind::Address)))
-        .chain(traits.networks.iter().map(of(CauseKind::Network)))
-        .chain(regions.iter().map(of(CauseKind::Region)))
+        .map(to_cause(CauseKind::Parent))
+        .chain(traits.token_server.iter().map(to_cause(CauseKind::TokenServer)))
+        .chain(traits.certificate.iter().map(to_cause(CauseKind::Certificate)))
+        .chain(traits.host.iter().map(to_cause(CauseKind::Host)))
+        .chain(traits.addresses.iter().map(to_cause(CauseKind::Address)))
+        .chain(traits.networks.iter().map(to_cause(CauseKind::Network)))
+        .chain(regions.iter().map(to_cause(CauseKind::Region)))
         .collect()
 }
 
 /// Returns `true` if any of the candidate's parents could have caused its failure.
 pub(super) fn has_parent_as_cause(candidate: &Candidate) -> bool {
-    candidate.parents.iter().any(|parent| may_cause(parent, candidate))
+    candidate.parents.iter().any(|parent| could_have_caused(parent, candidate))
 }
 
 /// Returns `true` unless `parent` was healthy when `candidate` started failing, which rules the
 /// parent out as the cause.
-fn may_cause(parent: &Parent, candidate: &Candidate) -> bool {
-    !matches!(parent.state, ParentState::Well { since, .. } if since <= candidate.started_at)
+fn could_have_caused(parent: &Parent, candidate: &Candidate) -> bool {
+    !matches!(parent.state, ParentState::Healthy { since, .. } if since <= candidate.started_at)
 }
 
 /// Returns the addresses, networks and regions shared by several `candidates`, each with its
 /// incident count and earliest start time.
 ///
 /// Only incidents that started at about the same time as the latest incident are counted.
-pub fn shared(candidates: &[Candidate]) -> BTreeMap<Cause, (u32, Timestamp)> {
-    let mut found: BTreeMap<Cause, Vec<(Timestamp, TimeDelta)>> = BTreeMap::new();
+pub fn shared_causes(candidates: &[Candidate]) -> BTreeMap<Cause, (u32, Timestamp)> {
+    let mut starts_by_cause: BTreeMap<Cause, Vec<(Timestamp, TimeDelta)>> = BTreeMap::new();
     for candidate in candidates.iter().filter(|candidate| !candidate.resolved) {
-        for cause in causes(candidate).into_iter().filter(is_wide) {
-            found.entry(cause).or_default().push((candidate.started_at, candidate.interval_ms));
+        for cause in possible_causes(candidate).into_iter().filter(is_widely_shared) {
+            starts_by_cause.entry(cause).or_default().push((candidate.started_at, candidate.interval));
         }
     }
 
-    let newest_run = |(cause, mut starts): (Cause, Vec<(Timestamp, TimeDelta)>)| {
+    let summarise_latest = |(cause, mut starts): (Cause, Vec<(Timestamp, TimeDelta)>)| {
         starts.sort_unstable();
-        let newest = *starts.last()?;
-        let mut run = starts.iter().filter(|start| together(**start, newest)).peekable();
-        let began = run.peek()?.0;
-        let count = u32::try_from(run.count()).unwrap_or(u32::MAX);
-        (count > 1).then_some((cause, (count, began)))
+        let latest = *starts.last()?;
+        let mut concurrent = starts.iter().filter(|start| started_together(**start, latest)).peekable();
+        let started_at = concurrent.peek()?.0;
+        let count = u32::try_from(concurrent.count()).unwrap_or(u32::MAX);
+        (count > 1).then_some((cause, (count, started_at)))
     };
-    found.into_iter().filter_map(newest_run).collect()
+    starts_by_cause.into_iter().filter_map(summarise_latest).collect()
 }
 
 /// Returns `true` if many healthy monitors may share the cause, which makes a few failures weak
 /// evidence.
-fn is_wide(cause: &Cause) -> bool {
+fn is_widely_shared(cause: &Cause) -> bool {
     matches!(cause.kind, CauseKind::Address | CauseKind::Network | CauseKind::Region)
 }
 
 /// Returns `true` if two incidents started close enough together to share a cause. Each argument is
 /// a start time and a check interval.
-pub(super) fn together(a: (Timestamp, TimeDelta), b: (Timestamp, TimeDelta)) -> bool {
-    let apart = TOGETHER_MS.saturating_add(a.1.max(b.1)).min(TOGETHER_MOST_MS);
-    (a.0 - b.0).abs() <= apart
+pub(super) fn started_together(a: (Timestamp, TimeDelta), b: (Timestamp, TimeDelta)) -> bool {
+    let max_gap = BASE_GROUPING_WINDOW.saturating_add(a.1.max(b.1)).min(MAX_GROUPING_WINDOW);
+    (a.0 - b.0).abs() <= max_gap
 }
 
 /// Incidents with a common cause.
@@ -223,37 +223,37 @@ pub(super) struct Cluster {
 /// Partitions the candidates indexed by `pool` into clusters, largest first.
 ///
 /// Ties go to the more specific cause. Candidates that share no cause are omitted.
-pub(super) fn clusters(input: &Input, pool: &[usize]) -> Vec<Cluster> {
+pub(super) fn find_clusters(input: &Input, pool: &[usize]) -> Vec<Cluster> {
     let mut by_cause: BTreeMap<Cause, Vec<usize>> = BTreeMap::new();
     for position in pool {
-        for cause in causes(&input.candidates[*position]) {
+        for cause in possible_causes(&input.candidates[*position]) {
             by_cause.entry(cause).or_default().push(*position);
         }
     }
     by_cause.retain(|cause, members| {
-        members.sort_by_key(|position| began(&input.candidates[*position]));
-        members.len() >= least(input, cause, members)
+        members.sort_by_key(|position| start_sort_key(&input.candidates[*position]));
+        members.len() >= min_cluster_size(input, cause, members)
     });
 
     let mut clusters = Vec::new();
-    let mut taken: BTreeSet<usize> = BTreeSet::new();
+    let mut assigned: BTreeSet<usize> = BTreeSet::new();
     loop {
         let best = by_cause
             .iter()
-            .map(|(cause, members)| (cause, run(input, cause, members)))
+            .map(|(cause, members)| (cause, earliest_concurrent_members(input, cause, members)))
             .filter(|(cause, members)| {
-                subjects(input, members) >= least(input, cause, members)
+                count_subjects(input, members) >= min_cluster_size(input, cause, members)
                     && is_likely_cause(input, cause, members.len())
-                    && !are_neighbours(input, cause, members)
+                    && !is_likely_coincidence(input, cause, members)
             })
             .max_by(|(a, left), (b, right)| left.len().cmp(&right.len()).then_with(|| b.cmp(a)));
         let Some((cause, members)) = best else { return clusters };
 
         let cause = cause.clone();
-        taken.extend(members.iter().copied());
+        assigned.extend(members.iter().copied());
         by_cause.retain(|cause, members| {
-            members.retain(|member| !taken.contains(member));
-            members.len() >= least(input, cause, members)
+            members.retain(|member| !assigned.contains(member));
+            members.len() >= min_cluster_size(input, cause, members)
         });
         clusters.push(Cluster { cause, members });
     }
@@ -261,62 +261,62 @@ pub(super) fn clusters(input: &Input, pool: &[usize]) -> Vec<Cluster> {
 
 /// Counts the distinct subjects among `members`, so that two outages of one monitor don't form a
 /// group.
-fn subjects(input: &Input, members: &[usize]) -> usize {
-    members.iter().map(|one| &input.candidates[*one].name).collect::<BTreeSet<_>>().len()
+fn count_subjects(input: &Input, members: &[usize]) -> usize {
+    members.iter().map(|index| &input.candidates[*index].name).collect::<BTreeSet<_>>().len()
 }
 
 /// Returns the earliest set of members that started together and is large enough for a cluster.
 /// Members that started long before that set are skipped.
-fn run(input: &Input, cause: &Cause, members: &[usize]) -> Vec<usize> {
+fn earliest_concurrent_members(input: &Input, cause: &Cause, members: &[usize]) -> Vec<usize> {
     if cause.kind == CauseKind::Upgrade {
         return members.to_vec();
     }
 
-    let start = |position: &usize| {
+    let start_and_interval = |position: &usize| {
         let candidate = &input.candidates[*position];
-        (candidate.started_at, candidate.interval_ms)
+        (candidate.started_at, candidate.interval)
     };
     let runs = members.iter().enumerate().map(|(index, first)| {
-        let near = members[index..].iter().filter(|one| together(start(first), start(one)));
-        near.copied().collect::<Vec<_>>()
+        let concurrent = members[index..].iter().filter(|member| started_together(start_and_interval(first), start_and_interval(member)));
+        concurrent.copied().collect::<Vec<_>>()
     });
-    runs.into_iter().find(|run| run.len() >= least(input, cause, run)).unwrap_or_default()
+    runs.into_iter().find(|run| run.len() >= min_cluster_size(input, cause, run)).unwrap_or_default()
 }
 
 /// Returns the number of members needed to form a cluster for `cause`.
 ///
 /// Two are enough if a single region checks them and has no other healthy monitor, because the
 /// region's own network must then be failing.
-fn least(input: &Input, cause: &Cause, members: &[usize]) -> usize {
-    let is_all = input.population.get(cause).is_some_and(|all| *all as usize == members.len());
-    let alone = |position: &usize| input.candidates[*position].is_global();
+fn min_cluster_size(input: &Input, cause: &Cause, members: &[usize]) -> usize {
+    let all_failing = input.population.get(cause).is_some_and(|total| *total as usize == members.len());
+    let fails_everywhere = |position: &usize| input.candidates[*position].is_global();
     match cause.kind {
-        CauseKind::Region if is_all && members.iter().all(alone) => 2,
-        _ => cause.least(),
+        CauseKind::Region if all_failing && members.iter().all(fails_everywhere) => 2,
+        _ => cause.min_group_size(),
     }
 }
 
 /// Returns `true` if exactly two incidents share only an address or network, and one was already
 /// announced individually. They probably have different causes, so each gets its own notification.
-fn are_neighbours(input: &Input, cause: &Cause, members: &[usize]) -> bool {
-    let near = matches!(cause.kind, CauseKind::Address | CauseKind::Network);
-    near && members.len() == 2 && members.iter().any(|one| input.candidates[*one].paged)
+fn is_likely_coincidence(input: &Input, cause: &Cause, members: &[usize]) -> bool {
+    let is_network_cause = matches!(cause.kind, CauseKind::Address | CauseKind::Network);
+    is_network_cause && members.len() == 2 && members.iter().any(|index| input.candidates[*index].paged)
 }
 
 /// Returns `true` if enough of the monitors that share `cause` are failing. A network or region
 /// whose monitors are mostly healthy is not the cause.
-pub(super) fn is_likely_cause(input: &Input, cause: &Cause, failing: usize) -> bool {
+pub(super) fn is_likely_cause(input: &Input, cause: &Cause, failing_count: usize) -> bool {
     let population = input.population.get(cause).copied().unwrap_or(0) as usize;
-    !is_wide(cause) || failing * 2 >= population
+    !is_widely_shared(cause) || failing_count * 2 >= population
 }
 
-fn began(candidate: &Candidate) -> (Timestamp, IncidentId) {
+fn start_sort_key(candidate: &Candidate) -> (Timestamp, IncidentId) {
     (candidate.started_at, candidate.incident_id)
 }
 
 /// Returns the verdict to use in a group's summary.
-pub(super) fn shared_verdict(quiet: bool, are_degraded: bool) -> Verdict {
-    match (quiet, are_degraded) {
+pub(super) fn group_verdict(low_priority: bool, all_degraded: bool) -> Verdict {
+    match (low_priority, all_degraded) {
         (false, _) => Verdict::Down,
         (true, true) => Verdict::Degraded,
         (true, false) => Verdict::Up,

@@ -15,14 +15,14 @@ pub struct PagingChanges {
     pub plan: Plan,
     /// New groups, keyed by lead incident ID. If the incident previously led a matching group, that
     /// group is reopened.
-    pub formed: BTreeMap<IncidentId, StoredGroup>,
+    pub new_groups: BTreeMap<IncidentId, StoredGroup>,
     /// Incidents to remove from their current group, possibly to join another.
-    pub leaves: Vec<IncidentId>,
+    pub removed_from_group: Vec<IncidentId>,
     pub memberships: Vec<Membership>,
     /// New announcements, keyed by incident ID.
     pub announced: BTreeMap<IncidentId, Announcement>,
     /// Open groups that changed, keyed by group ID.
-    pub groups: BTreeMap<GroupId, StoredGroup>,
+    pub updated_groups: BTreeMap<GroupId, StoredGroup>,
     pub notes: Vec<TimelineNote>,
     pub settled: Vec<SettledIntent>,
     pub postponed: Vec<PostponedIntent>,
@@ -30,7 +30,7 @@ pub struct PagingChanges {
     pub suppressed: Vec<SuppressedNotice>,
     /// Incidents whose alerts must be reconciled, keyed by the group that they were in or are
     /// joining.
-    pub compared: BTreeMap<Option<GroupId>, BTreeSet<IncidentId>>,
+    pub to_reconcile: BTreeMap<Option<GroupId>, BTreeSet<IncidentId>>,
     /// Evidence to attach to each incident's next message, keyed by incident ID.
     pub evidence: BTreeMap<IncidentId, Value>,
 }
@@ -71,7 +71,7 @@ pub struct SettledIntent {
     pub event_number: i64,
     /// Human-readable explanation of how the intent was settled.
     pub outcome: String,
-    pub by: Settlement,
+    pub settlement: Settlement,
 }
 
 /// The outcome of processing a notification intent.
@@ -113,8 +113,8 @@ pub struct PostponedIntent {
 pub struct SuppressedNotice {
     pub incident_id: IncidentId,
     pub kind: NoticeKind,
-    pub why: String,
+    pub explanation: String,
     /// The reason for the delay and the number of delayed intents, or `None` if the notification is
     /// dropped.
-    pub waits: Option<(SuppressionReason, u64)>,
+    pub deferral: Option<(SuppressionReason, u64)>,
 }

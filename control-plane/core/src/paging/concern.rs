@@ -9,8 +9,8 @@
 //! needed to form the group is enough to justify the membership (see
 //! [`EvidenceSelector::select_for_member`]).
 
-use super::cause::{self, together};
-use super::{Candidate, Cause, Fold, Form, GroupRef, Input, Join, Plan, Send, SuppressedIntents};
+use super::cause::{self, started_together};
+use super::{Candidate, Cause, DismissedIntents, PlannedGroup, GroupRef, Input, GroupJoin, Plan, PlannedAnnouncement, SuppressedIntents};
 use crate::ids::IncidentId;
 use crate::time::Timestamp;
 use crate::words::words;
@@ -18,7 +18,7 @@ use std::collections::{BTreeMap, BTreeSet, VecDeque};
 
 /// Specifies which related incidents to include in the evidence.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
-pub enum Reach {
+pub enum EvidenceScope {
     /// Only the monitors that the incident depends on. Sufficient when the notification is delayed
     /// or dropped.
     Parents,
@@ -68,11 +68,11 @@ pub struct EvidenceSelector<'a> {
 pub struct GroupEvidence {
     cause: Cause,
     /// Candidate indices, sorted by start time.
-    all: Vec<usize>,
+    members: Vec<usize>,
     /// The indices in `members`, as a set.
-    known: BTreeSet<usize>,
+    member_set: BTreeSet<usize>,
     /// The lead and the minimum set of members needed to form the group.
-    core: BTreeSet<usize>,
+    required_members: BTreeSet<usize>,
 }
 
 impl<'a> EvidenceSelector<'a> {
@@ -80,9 +80,9 @@ impl<'a> EvidenceSelector<'a> {
     pub fn new(input: &'a Input) -> Self {
         let mut by_cause: BTreeMap<Cause, Vec<usize>> = BTreeMap::new();
         let mut children: BTreeMap<&str, Vec<usize>> = BTreeMap::new();
-        let all = || input.candidates.iter().enumerate();
-        for (position, candidate) in all() {
-            for cause in cause::causes(candidate) {
+        let candidates = || input.candidates.iter().enumerate();
+        for (position, candidate) in candidates() {
+            for cause in cause::possible_causes(candidate) {
                 by_cause.entry(cause).or_default().push(position);
             }
             for parent in &candidate.parents {
@@ -91,11 +91,11 @@ impl<'a> EvidenceSelector<'a> {
         }
 
         let mut by_name: BTreeMap<&str, Vec<usize>> = BTreeMap::new();
-        all().for_each(|(position, one)| by_name.entry(&one.name).or_default().push(position));
+        candidates().for_each(|(position, candidate)| by_name.entry(&candidate.name).or_default().push(position));
 
         Self {
             input,
-            by_incident: all().map(|(position, one)| (one.incident_id, position)).collect(),
+            by_incident: candidates().map(|(position, candidate)| (candidate.incident_id, position)).collect(),
             by_name,
             by_cause,
             children,
@@ -104,49 +104,49 @@ impl<'a> EvidenceSelector<'a> {
 
     /// Returns the input relevant to an incident, truncated to `limit` candidates, and the number
     /// of related candidates omitted.
-    pub fn of(&self, incident_id: IncidentId, reach: Reach, limit: usize) -> (Input, usize) {
-        let reached = self.reached(incident_id, reach);
-        let left_out = reached.len().saturating_sub(limit);
-        (self.part(reached.into_iter().take(limit).collect()), left_out)
+    pub fn select(&self, incident_id: IncidentId, scope: EvidenceScope, limit: usize) -> (Input, usize) {
+        let related = self.find_related(incident_id, scope);
+        let omitted = related.len().saturating_sub(limit);
+        (self.build_subset(related.into_iter().take(limit).collect()), omitted)
     }
 
     /// Selects only the incident and its dependencies. All other candidates are counted as omitted.
-    pub(super) fn alone(&self, incident_id: IncidentId, limit: usize) -> (Input, usize) {
-        let (part, _) = self.of(incident_id, Reach::Parents, limit);
-        let left_out = self.input.candidates.len() - part.candidates.len();
-        (part, left_out)
+    pub(super) fn select_parents_only(&self, incident_id: IncidentId, limit: usize) -> (Input, usize) {
+        let (subset, _) = self.select(incident_id, EvidenceScope::Parents, limit);
+        let omitted = self.input.candidates.len() - subset.candidates.len();
+        (subset, omitted)
     }
 
     /// Returns the incidents that were failing together when `new_group` was planned at `now`.
-    pub fn company(&self, form: &Form, now: Timestamp) -> GroupEvidence {
-        let ids: BTreeSet<IncidentId> = form.all().collect();
-        let shared = self.by_cause.get(&form.cause).map(Vec::as_slice).unwrap_or_default();
+    pub fn group_evidence(&self, new_group: &PlannedGroup, now: Timestamp) -> GroupEvidence {
+        let ids: BTreeSet<IncidentId> = new_group.member_ids().collect();
+        let same_cause = self.by_cause.get(&new_group.cause).map(Vec::as_slice).unwrap_or_default();
         let candidate = |position: &usize| &self.input.candidates[*position];
-        let notified = |one: &Candidate| one.paged && !one.resolved && one.waiting.is_empty();
+        let is_notified = |candidate: &Candidate| candidate.paged && !candidate.resolved && candidate.pending.is_empty();
 
-        let mut all: Vec<usize> = shared.to_vec();
-        all.retain(|position| {
-            ids.contains(&candidate(position).incident_id) || notified(candidate(position))
+        let mut members: Vec<usize> = same_cause.to_vec();
+        members.retain(|position| {
+            ids.contains(&candidate(position).incident_id) || is_notified(candidate(position))
         });
-        all.sort_by_key(|position| {
+        members.sort_by_key(|position| {
             (candidate(position).started_at, candidate(position).incident_id)
         });
 
-        let start =
-            |position: &usize| (candidate(position).started_at, candidate(position).interval_ms);
-        let first = all.iter().find(|one| ids.contains(&candidate(one).incident_id)).map(start);
-        all.retain(|one| first.is_some_and(|first| together(first, start(one))));
+        let start_and_interval =
+            |position: &usize| (candidate(position).started_at, candidate(position).interval);
+        let first_start = members.iter().find(|index| ids.contains(&candidate(index).incident_id)).map(start_and_interval);
+        members.retain(|index| first_start.is_some_and(|first| started_together(first, start_and_interval(index))));
 
-        let due = |position: &&usize| {
-            candidate(position).waiting.iter().any(|waiting| waiting.due_at <= now)
+        let is_due = |position: &&usize| {
+            candidate(position).pending.iter().any(|intent| intent.due_at <= now)
         };
-        let lead = self.by_incident.get(&form.lead);
-        let least = all.iter().take(form.cause.least());
+        let lead = self.by_incident.get(&new_group.lead);
+        let earliest_members = members.iter().take(new_group.cause.min_group_size());
         GroupEvidence {
-            cause: form.cause.clone(),
-            core: least.chain(all.iter().find(due)).chain(lead).copied().collect(),
-            known: all.iter().copied().collect(),
-            all,
+            cause: new_group.cause.clone(),
+            required_members: earliest_members.chain(members.iter().find(is_due)).chain(lead).copied().collect(),
+            member_set: members.iter().copied().collect(),
+            members,
         }
     }
 
@@ -155,102 +155,102 @@ impl<'a> EvidenceSelector<'a> {
     ///
     /// The input contains the incident, its dependencies, the members required to form the group,
     /// and further members up to `limit`.
-    pub fn of_member(
+    pub fn select_for_member(
         &self,
         incident_id: IncidentId,
-        company: &GroupEvidence,
+        group: &GroupEvidence,
         limit: usize,
     ) -> (Input, usize) {
-        let alone: BTreeSet<usize> =
-            self.reached(incident_id, Reach::Parents).into_iter().collect();
-        let mut kept = &alone | &company.core;
-        let more = company.all.iter().take(limit.saturating_sub(kept.len()));
-        kept.extend(more);
-        let left_out = company.known.len() - kept.intersection(&company.known).count();
+        let with_parents: BTreeSet<usize> =
+            self.find_related(incident_id, EvidenceScope::Parents).into_iter().collect();
+        let mut selected = &with_parents | &group.required_members;
+        let extra_members = group.members.iter().take(limit.saturating_sub(selected.len()));
+        selected.extend(extra_members);
+        let omitted = group.member_set.len() - selected.intersection(&group.member_set).count();
 
-        let mut part = self.part(kept);
-        if let Some(count) = part.population.get_mut(&company.cause) {
+        let mut subset = self.build_subset(selected);
+        if let Some(count) = subset.population.get_mut(&group.cause) {
             // A cause is likely if half of the monitors that share it are failing. Omit one healthy
             // monitor for each omitted member, so that this test gives the same result.
-            let both = u32::try_from(left_out).unwrap_or(u32::MAX).saturating_mul(2);
-            *count = count.saturating_sub(both);
+            let reduction = u32::try_from(omitted).unwrap_or(u32::MAX).saturating_mul(2);
+            *count = count.saturating_sub(reduction);
         }
-        (part, left_out)
+        (subset, omitted)
     }
 
-    fn part(&self, kept: BTreeSet<usize>) -> Input {
+    fn build_subset(&self, selected: BTreeSet<usize>) -> Input {
         let candidates: Vec<_> =
-            kept.iter().map(|position| self.input.candidates[*position].clone()).collect();
-        let causes: BTreeSet<_> = candidates.iter().flat_map(cause::causes).collect();
+            selected.iter().map(|position| self.input.candidates[*position].clone()).collect();
+        let causes: BTreeSet<_> = candidates.iter().flat_map(cause::possible_causes).collect();
         let groups = self.input.groups.iter().filter(|group| {
             causes.contains(&group.cause)
                 || candidates.iter().any(|candidate| candidate.group == Some(group.id))
         });
-        let counted = self.input.population.iter().filter(|(cause, _)| causes.contains(cause));
+        let population = self.input.population.iter().filter(|(cause, _)| causes.contains(cause));
 
         Input {
             groups: groups.cloned().collect(),
-            population: counted.map(|(cause, count)| (cause.clone(), *count)).collect(),
+            population: population.map(|(cause, count)| (cause.clone(), *count)).collect(),
             candidates,
         }
     }
 
     /// Returns the indices of related incidents in breadth-first order.
-    fn reached(&self, incident_id: IncidentId, reach: Reach) -> Vec<usize> {
+    fn find_related(&self, incident_id: IncidentId, scope: EvidenceScope) -> Vec<usize> {
         let mut queue: VecDeque<usize> =
             self.by_incident.get(&incident_id).copied().into_iter().collect();
         let mut seen: BTreeSet<usize> = queue.iter().copied().collect();
-        let mut walked: BTreeSet<Cause> = BTreeSet::new();
-        let mut order = Vec::new();
+        let mut visited_causes: BTreeSet<Cause> = BTreeSet::new();
+        let mut related = Vec::new();
 
         while let Some(position) = queue.pop_front() {
-            order.push(position);
+            related.push(position);
             let candidate = &self.input.candidates[position];
             let parents = candidate.parents.iter();
             let parents = parents.filter_map(|parent| self.by_name.get(parent.name.as_str()));
-            let mut near: Vec<usize> = parents.flatten().copied().collect();
-            if reach == Reach::Causes {
-                near.extend(self.children.get(candidate.name.as_str()).into_iter().flatten());
+            let mut neighbours: Vec<usize> = parents.flatten().copied().collect();
+            if scope == EvidenceScope::Causes {
+                neighbours.extend(self.children.get(candidate.name.as_str()).into_iter().flatten());
                 // Visit each cause only once, to avoid quadratic work when a thousand incidents
                 // share it. Skip causes with too few failures, or thousands of unrelated incidents
                 // would each be stored with a hundred others.
-                for cause in cause::causes(candidate) {
-                    let shared = self.by_cause.get(&cause).map(Vec::as_slice).unwrap_or_default();
-                    let is_likely = cause::is_likely_cause(self.input, &cause, shared.len());
-                    if walked.insert(cause) && is_likely {
-                        near.extend(shared);
+                for cause in cause::possible_causes(candidate) {
+                    let same_cause = self.by_cause.get(&cause).map(Vec::as_slice).unwrap_or_default();
+                    let is_likely = cause::is_likely_cause(self.input, &cause, same_cause.len());
+                    if visited_causes.insert(cause) && is_likely {
+                        neighbours.extend(same_cause);
                     }
                 }
             }
-            queue.extend(near.into_iter().filter(|position| seen.insert(*position)));
+            queue.extend(neighbours.into_iter().filter(|position| seen.insert(*position)));
         }
 
-        order
+        related
     }
 }
 
 impl Plan {
     /// Returns the subset of the plan that concerns one incident.
-    pub fn about(&self, incident_id: IncidentId) -> Self {
-        self.about_those(&|id| *id == incident_id)
+    pub fn for_incident(&self, incident_id: IncidentId) -> Self {
+        self.filter_incidents(&|id| *id == incident_id)
     }
 
     /// Returns the subset of the plan that concerns the incidents matching `predicate`.
-    pub fn about_those(&self, is: &dyn Fn(&IncidentId) -> bool) -> Self {
-        fn only<T: Clone>(all: &[T], is: impl Fn(&T) -> bool) -> Vec<T> {
-            all.iter().filter(|one| is(one)).cloned().collect()
+    pub fn filter_incidents(&self, predicate: &dyn Fn(&IncidentId) -> bool) -> Self {
+        fn filtered<T: Clone>(items: &[T], predicate: impl Fn(&T) -> bool) -> Vec<T> {
+            items.iter().filter(|item| predicate(item)).cloned().collect()
         }
 
         Self {
-            forms: only(&self.forms, |form| {
-                is(&form.lead) || form.members.iter().chain(&form.suppressed).any(is)
+            new_groups: filtered(&self.new_groups, |new_group| {
+                predicate(&new_group.lead) || new_group.members.iter().chain(&new_group.suppressed).any(predicate)
             }),
-            joins: only(&self.joins, |join| is(&join.incident_id)),
-            sends: only(&self.sends, |send| is(&send.incident_id)),
-            folds: only(&self.folds, |fold| is(&fold.incident_id)),
-            suppressions: only(&self.suppressions, |suppression| is(&suppression.incident_id)),
-            leaves: only(&self.leaves, is),
-            closes: Vec::new(),
+            joins: filtered(&self.joins, |join| predicate(&join.incident_id)),
+            announcements: filtered(&self.announcements, |send| predicate(&send.incident_id)),
+            dismissals: filtered(&self.dismissals, |fold| predicate(&fold.incident_id)),
+            suppressions: filtered(&self.suppressions, |suppression| predicate(&suppression.incident_id)),
+            ungrouped: filtered(&self.ungrouped, predicate),
+            closed_groups: Vec::new(),
         }
     }
 
@@ -258,63 +258,63 @@ impl Plan {
     /// plan.
     ///
     /// If the other plan's input was `truncated`, groups are compared only by their leads.
-    pub fn has(&self, part: &Self, cut: bool) -> bool {
-        fn all<T: PartialEq>(part: &[T], whole: &[T]) -> bool {
-            part.iter().all(|one| whole.contains(one))
+    pub fn includes(&self, subset: &Self, truncated: bool) -> bool {
+        fn is_subset<T: PartialEq>(subset: &[T], superset: &[T]) -> bool {
+            subset.iter().all(|item| superset.contains(item))
         }
 
         // Treat the suppressed dependants listed in each new group as joins too.
-        let listed = self.forms.iter().flat_map(Form::lists);
-        let joins: Vec<Join> = self.joins.iter().cloned().chain(listed).collect();
-        let formed = |then: &Form| {
-            let led = |now: &Form| cut && now.lead == then.lead && now.quiet == then.quiet;
-            self.forms.iter().any(|now| now == then || led(now))
+        let suppressed_joins = self.new_groups.iter().flat_map(PlannedGroup::suppressed_joins);
+        let joins: Vec<GroupJoin> = self.joins.iter().cloned().chain(suppressed_joins).collect();
+        let contains_group = |expected: &PlannedGroup| {
+            let has_same_lead = |actual: &PlannedGroup| truncated && actual.lead == expected.lead && actual.is_low_priority == expected.is_low_priority;
+            self.new_groups.iter().any(|actual| actual == expected || has_same_lead(actual))
         };
 
-        part.forms.iter().all(formed)
-            && all(&part.joins, &joins)
-            && part.sends.iter().all(|then| self.sends.iter().any(|now| now.is(then)))
-            && part.folds.iter().all(|then| self.folds.iter().any(|now| now.is(then)))
-            && part.suppressions.iter().all(|then| self.suppressions.iter().any(|now| now.is(then)))
-            && all(&part.leaves, &self.leaves)
-            && all(&part.closes, &self.closes)
+        subset.new_groups.iter().all(contains_group)
+            && is_subset(&subset.joins, &joins)
+            && subset.announcements.iter().all(|expected| self.announcements.iter().any(|actual| actual.is_equivalent(expected)))
+            && subset.dismissals.iter().all(|expected| self.dismissals.iter().any(|actual| actual.is_equivalent(expected)))
+            && subset.suppressions.iter().all(|expected| self.suppressions.iter().any(|actual| actual.is_equivalent(expected)))
+            && is_subset(&subset.ungrouped, &self.ungrouped)
+            && is_subset(&subset.closed_groups, &self.closed_groups)
     }
 }
 
-impl Send {
+impl PlannedAnnouncement {
     /// Returns `true` if both describe the same announcement. The group is ignored, because older
     /// versions set it in more cases.
-    fn is(&self, other: &Self) -> bool {
-        let key = |one: &Self| (one.incident_id, one.event_number, one.kind, one.opening_included);
-        key(self) == key(other) && self.quiet == other.quiet
+    fn is_equivalent(&self, other: &Self) -> bool {
+        let key = |send: &Self| (send.incident_id, send.event_number, send.kind, send.opening_included);
+        key(self) == key(other) && self.is_low_priority == other.is_low_priority
     }
 }
 
-impl Fold {
+impl DismissedIntents {
     /// Returns `true` if both describe the same decision, ignoring the explanation text.
-    fn is(&self, other: &Self) -> bool {
+    fn is_equivalent(&self, other: &Self) -> bool {
         (self.incident_id, &self.events) == (other.incident_id, &other.events)
     }
 }
 
 impl SuppressedIntents {
     /// Returns `true` if both describe the same suppression, ignoring the explanation text.
-    fn is(&self, other: &Self) -> bool {
-        let key = |one: &Self| (one.incident_id, one.until, one.reason);
+    fn is_equivalent(&self, other: &Self) -> bool {
+        let key = |intents: &Self| (intents.incident_id, intents.until, intents.reason);
         key(self) == key(other) && self.events == other.events
     }
 }
 
-impl Form {
+impl PlannedGroup {
     /// Returns the IDs of all members, including the lead.
-    pub fn all(&self) -> impl Iterator<Item = IncidentId> {
+    pub fn member_ids(&self) -> impl Iterator<Item = IncidentId> {
         self.members.iter().copied().chain([self.lead])
     }
 
     /// Returns a join for each suppressed dependant, which is listed in the group without being
     /// announced.
-    pub fn lists(&self) -> impl Iterator<Item = Join> {
-        self.suppressed.iter().map(|suppressed| Join {
+    pub fn suppressed_joins(&self) -> impl Iterator<Item = GroupJoin> {
+        self.suppressed.iter().map(|suppressed| GroupJoin {
             incident_id: *suppressed,
             group: GroupRef::LedBy(self.lead),
             events: Vec::new(),
@@ -325,13 +325,13 @@ impl Form {
 
 impl SuppressionReason {
     /// Infers the reason from the explanation text, for legacy evidence that has no reason field.
-    pub(super) fn of_older(why: &str) -> Self {
+    pub(super) fn from_legacy_text(text: &str) -> Self {
         // Released wording. Don't update these patterns when you reword a reason.
-        match why {
-            _ if why.starts_with("held by the silence") => Self::Silence,
-            _ if why.starts_with("held by the maintenance") => Self::Maintenance,
-            _ if why.starts_with("the votes") => Self::Votes,
-            _ if why.starts_with("others of its group") => Self::Group,
+        match text {
+            _ if text.starts_with("held by the silence") => Self::Silence,
+            _ if text.starts_with("held by the maintenance") => Self::Maintenance,
+            _ if text.starts_with("the votes") => Self::Votes,
+            _ if text.starts_with("others of its group") => Self::Group,
             _ => Self::Parent,
         }
     }

@@ -5,8 +5,8 @@ use super::changes::{
 };
 use super::group::StoredGroup;
 use super::{
-    Candidate, EvidenceSelector, GroupEvidence, GroupRef, Input, PagingSnapshot, Plan, Reach,
-    RecipientResolver, Send, SuppressionReason,
+    Candidate, EvidenceSelector, GroupEvidence, GroupRef, Input, PagingSnapshot, Plan, EvidenceScope,
+    RecipientResolver, PlannedAnnouncement, SuppressionReason,
 };
 use crate::ids::{GroupId, IncidentId};
 use crate::incident::Announcement;
@@ -17,69 +17,69 @@ use std::collections::BTreeMap;
 
 /// Inputs needed to turn a plan into changes, in addition to the snapshot.
 #[derive(Debug, Clone)]
-pub struct Surroundings<'a> {
+pub struct DecisionContext<'a> {
     pub recipients: &'a RecipientResolver,
     /// IDs of earlier groups, keyed by lead incident ID and whether the group was low-priority.
-    pub former: BTreeMap<(IncidentId, bool), GroupId>,
+    pub previous_groups: BTreeMap<(IncidentId, bool), GroupId>,
     /// Whether to attach evidence to events. The simulator doesn't need evidence.
-    pub with_evidence: bool,
+    pub include_evidence: bool,
 }
 
 /// Converts `plan`, which was computed from `input` at `now`, into the changes to store.
-pub fn decide(
+pub fn changes_from_plan(
     snapshot: &PagingSnapshot,
     input: &Input,
     plan: Plan,
-    surroundings: Surroundings<'_>,
+    context: DecisionContext<'_>,
     new_id: &mut dyn FnMut() -> GroupId,
     now: Timestamp,
 ) -> PagingChanges {
-    let mut decision = Decision {
+    let mut builder = ChangesBuilder {
         snapshot,
         plan: &plan,
         selector: EvidenceSelector::new(input),
-        candidates: input.candidates.iter().map(|one| (one.incident_id, one)).collect(),
+        candidates: input.candidates.iter().map(|candidate| (candidate.incident_id, candidate)).collect(),
         groups: snapshot.groups.iter().map(|(id, (group, _))| (*id, group.clone())).collect(),
-        surroundings,
+        context,
         now,
-        company: BTreeMap::new(),
-        waiting_candidates: 0,
+        group_evidence: BTreeMap::new(),
+        group_wait_candidate_count: 0,
         changes: PagingChanges::default(),
     };
 
-    plan.forms.iter().for_each(|form| decision.form(form, new_id));
-    decision.join();
-    plan.sends.iter().for_each(|send| decision.send(send));
-    decision.fold();
-    decision.suppress();
+    plan.new_groups.iter().for_each(|new_group| builder.create_group(new_group, new_id));
+    builder.apply_joins();
+    plan.announcements.iter().for_each(|send| builder.apply_send(send));
+    builder.discard_unneeded_intents();
+    builder.apply_suppressions();
 
-    let mut changes = decision.changes;
+    let mut changes = builder.changes;
     changes.plan = plan;
     changes
 }
 
-pub(super) struct Decision<'a> {
+pub(super) struct ChangesBuilder<'a> {
     pub(super) snapshot: &'a PagingSnapshot,
     pub(super) plan: &'a Plan,
     pub(super) selector: EvidenceSelector<'a>,
     pub(super) candidates: BTreeMap<IncidentId, &'a Candidate>,
-    pub(super) surroundings: Surroundings<'a>,
+    pub(super) context: DecisionContext<'a>,
     pub(super) now: Timestamp,
     /// Open groups by ID, including the groups that the plan creates.
     pub(super) groups: BTreeMap<GroupId, StoredGroup>,
     /// The incidents that failed together in each new group, keyed by lead incident ID.
-    pub(super) company: BTreeMap<IncidentId, GroupEvidence>,
+    pub(super) group_evidence: BTreeMap<IncidentId, GroupEvidence>,
     /// Number of candidates visited so far while building evidence for incidents that are waiting
     /// to be grouped.
-    pub(super) waiting_candidates: usize,
+    pub(super) group_wait_candidate_count: usize,
     pub(super) changes: PagingChanges,
 }
 
-impl Decision<'_> {
-    pub(super) fn id_of(&self, group: GroupRef) -> Option<GroupId> {
+impl ChangesBuilder<'_> {
+    pub(super) fn resolve_group_id(&self, group: GroupRef) -> Option<GroupId> {
         match group {
-            GroupRef::Known(id) => Some(id),
-            GroupRef::LedBy(lead) => self.changes.formed.get(&lead).map(|group| group.id),
+            GroupRef::Existing(id) => Some(id),
+            GroupRef::LedBy(lead) => self.changes.new_groups.get(&lead).map(|group| group.id),
         }
     }
 
@@ -87,72 +87,72 @@ impl Decision<'_> {
     pub(super) fn announce(
         &mut self,
         id: IncidentId,
-        quiet: bool,
+        low_priority: bool,
         group: Option<GroupId>,
     ) -> Option<&'static str> {
         let incident = self.snapshot.incidents.get(&id)?;
-        self.changes.announced.insert(id, Announcement::new(quiet, incident.finding(), self.now));
-        self.changes.leaves.extend(incident.group_id.map(|_| id));
+        self.changes.announced.insert(id, Announcement::new(low_priority, incident.finding(), self.now));
+        self.changes.removed_from_group.extend(incident.group_id.map(|_| id));
 
-        let has_channel = !self.surroundings.recipients.now(self.snapshot, incident).is_empty();
+        let has_channel = !self.context.recipients.channels_for_incident(self.snapshot, incident).is_empty();
         if has_channel || incident.stays_warning {
-            self.compare(id, group);
+            self.request_reconcile(id, group);
             return None;
         }
-        Some(RecipientResolver::nobody(self.snapshot, id))
+        Some(RecipientResolver::no_recipient_reason(self.snapshot, id))
     }
 
-    pub(super) fn compare(&mut self, id: IncidentId, group: Option<GroupId>) {
-        self.changes.compared.entry(group).or_default().insert(id);
+    pub(super) fn request_reconcile(&mut self, id: IncidentId, group: Option<GroupId>) {
+        self.changes.to_reconcile.entry(group).or_default().insert(id);
     }
 
     /// Requests reconciliation, unless no channel can have an alert for the incident or its group.
-    fn compare_known(&mut self, id: IncidentId) {
+    fn request_reconcile_if_announced(&mut self, id: IncidentId) {
         let Some(incident) = self.snapshot.incidents.get(&id) else { return };
         if incident.is_announced() || incident.group_id.is_some() {
-            self.compare(id, incident.group_id);
+            self.request_reconcile(id, incident.group_id);
         }
     }
 
-    fn send(&mut self, send: &Send) {
-        let Send { incident_id, kind, .. } = *send;
-        let (by, why) = match kind == NoticeKind::Opened || send.opening_included {
-            true => self.send_beginning(send),
-            false => self.send_news(incident_id),
+    fn apply_send(&mut self, send: &PlannedAnnouncement) {
+        let PlannedAnnouncement { incident_id, kind, .. } = *send;
+        let (settlement, outcome) = match kind == NoticeKind::Opened || send.opening_included {
+            true => self.send_opening(send),
+            false => self.send_update(incident_id),
         };
-        self.settle(incident_id, &[send.event_number], why, by);
+        self.settle_intents(incident_id, &[send.event_number], outcome, settlement);
 
-        let folded = match kind {
+        let merged_outcome = match kind {
             NoticeKind::Resolved => "included in the notification that it is over",
             _ => "included in an earlier notification",
         };
-        self.settle(incident_id, &send.folded, folded, Settlement::Folded);
+        self.settle_intents(incident_id, &send.merged_events, merged_outcome, Settlement::Folded);
     }
 
-    fn send_beginning(&mut self, send: &Send) -> (Settlement, &'static str) {
-        let Send { incident_id, kind, .. } = *send;
+    fn send_opening(&mut self, send: &PlannedAnnouncement) -> (Settlement, &'static str) {
+        let PlannedAnnouncement { incident_id, kind, .. } = *send;
         let evidence = self.lead_evidence(incident_id);
-        let Some(why) = self.announce(incident_id, send.quiet, None) else {
+        let Some(explanation) = self.announce(incident_id, send.is_low_priority, None) else {
             self.changes.evidence.insert(incident_id, evidence);
             return (Settlement::Sent, "queued for delivery");
         };
 
-        self.note(incident_id, "held", format!("Nobody was notified ({kind}): {why}"), evidence);
-        let suppressed = SuppressedNotice { incident_id, kind, why: why.to_owned(), waits: None };
+        self.add_timeline_note(incident_id, "held", format!("Nobody was notified ({kind}): {explanation}"), evidence);
+        let suppressed = SuppressedNotice { incident_id, kind, explanation: explanation.to_owned(), deferral: None };
         self.changes.suppressed.push(suppressed);
-        (Settlement::Nobody, why)
+        (Settlement::Nobody, explanation)
     }
 
     /// Handles an escalation in scope or a resolution. The effect on a group is determined later,
     /// during reconciliation.
-    fn send_news(&mut self, id: IncidentId) -> (Settlement, &'static str) {
-        self.compare_known(id);
-        match self.snapshot.incidents.get(&id).filter(|it| it.paged || it.stays_warning) {
+    fn send_update(&mut self, id: IncidentId) -> (Settlement, &'static str) {
+        self.request_reconcile_if_announced(id);
+        match self.snapshot.incidents.get(&id).filter(|incident| incident.paged || incident.stays_warning) {
             Some(incident) if incident.group_id.is_some() => {
                 (Settlement::Folded, "reported with its group")
             }
             Some(_) => {
-                let evidence = self.evidence(id, Reach::Parents, &self.plan.about(id));
+                let evidence = self.build_evidence(id, EvidenceScope::Parents, &self.plan.for_incident(id));
                 self.changes.evidence.insert(id, evidence);
                 (Settlement::Sent, "queued for the channels to which it is news")
             }
@@ -160,41 +160,41 @@ impl Decision<'_> {
         }
     }
 
-    fn fold(&mut self) {
-        for fold in &self.plan.folds {
-            let why = fold.why.as_str();
-            let waiting = self.candidates.get(&fold.incident_id).map(|one| &one.waiting);
-            let notified = waiting.into_iter().flatten().find(|waiting| {
-                fold.events.contains(&waiting.event_number) && waiting.kind != NoticeKind::Resolved
+    fn discard_unneeded_intents(&mut self) {
+        for fold in &self.plan.dismissals {
+            let explanation = fold.explanation.as_str();
+            let intents = self.candidates.get(&fold.incident_id).map(|candidate| &candidate.pending);
+            let dropped_intent = intents.into_iter().flatten().find(|intent| {
+                fold.events.contains(&intent.event_number) && intent.kind != NoticeKind::Resolved
             });
-            if let Some(kind) = notified.map(|waiting| waiting.kind) {
-                let part = Plan { folds: vec![fold.clone()], ..Plan::default() };
-                let evidence = self.evidence(fold.incident_id, Reach::Parents, &part);
-                let summary = format!("Nobody was notified: {why}");
-                self.note(fold.incident_id, "held", summary, evidence);
-                let (incident_id, why) = (fold.incident_id, why.to_owned());
+            if let Some(kind) = dropped_intent.map(|intent| intent.kind) {
+                let subplan = Plan { dismissals: vec![fold.clone()], ..Plan::default() };
+                let evidence = self.build_evidence(fold.incident_id, EvidenceScope::Parents, &subplan);
+                let summary = format!("Nobody was notified: {explanation}");
+                self.add_timeline_note(fold.incident_id, "held", summary, evidence);
+                let (incident_id, explanation) = (fold.incident_id, explanation.to_owned());
                 self.changes.suppressed.push(SuppressedNotice {
                     incident_id,
                     kind,
-                    why,
-                    waits: None,
+                    explanation,
+                    deferral: None,
                 });
             }
 
-            self.compare_known(fold.incident_id);
-            self.settle(fold.incident_id, &fold.events, why, Settlement::Folded);
+            self.request_reconcile_if_announced(fold.incident_id);
+            self.settle_intents(fold.incident_id, &fold.events, explanation, Settlement::Folded);
         }
     }
 
     /// Postpones suppressed intents, and adds a timeline event whenever the reason changes.
-    fn suppress(&mut self) {
-        let before: BTreeMap<(IncidentId, i64), &str> = self
+    fn apply_suppressions(&mut self) {
+        let previous_reasons: BTreeMap<(IncidentId, i64), &str> = self
             .snapshot
             .intents
             .iter()
-            .filter_map(|one| {
-                let key = (one.incident_id, one.waiting.event_number);
-                Some((key, one.suppression_reason.as_deref()?))
+            .filter_map(|intent| {
+                let key = (intent.incident_id, intent.pending.event_number);
+                Some((key, intent.suppression_reason.as_deref()?))
             })
             .collect();
 
@@ -204,42 +204,42 @@ impl Decision<'_> {
                 incident_id,
                 event_number: *event,
                 due_at: suppression.until,
-                reason: suppression.why.clone(),
+                reason: suppression.explanation.clone(),
             }));
 
-            let known =
-                |event: &i64| before.get(&(incident_id, *event)) == Some(&&*suppression.why);
-            if suppression.events.iter().all(known) {
+            let has_same_reason =
+                |event: &i64| previous_reasons.get(&(incident_id, *event)) == Some(&&*suppression.explanation);
+            if suppression.events.iter().all(has_same_reason) {
                 continue;
             }
 
-            let part = Plan { suppressions: vec![suppression.clone()], ..Plan::default() };
+            let subplan = Plan { suppressions: vec![suppression.clone()], ..Plan::default() };
             let evidence = match suppression.reason {
-                SuppressionReason::Group => self.waiting_evidence(incident_id, &part),
-                _ => self.evidence(incident_id, Reach::Parents, &part),
+                SuppressionReason::Group => self.group_wait_evidence(incident_id, &subplan),
+                _ => self.build_evidence(incident_id, EvidenceScope::Parents, &subplan),
             };
-            self.note(
+            self.add_timeline_note(
                 incident_id,
                 "held",
-                format!("No notification yet: {}", suppression.why),
+                format!("No notification yet: {}", suppression.explanation),
                 evidence,
             );
 
-            let waiting = self.candidates.get(&incident_id).map(|one| &one.waiting);
-            let first = waiting.into_iter().flatten();
-            let kind = first
-                .filter(|one| suppression.events.contains(&one.event_number))
-                .map(|it| it.kind);
+            let intents = self.candidates.get(&incident_id).map(|candidate| &candidate.pending);
+            let pending = intents.into_iter().flatten();
+            let kinds = pending
+                .filter(|intent| suppression.events.contains(&intent.event_number))
+                .map(|intent| intent.kind);
             self.changes.suppressed.push(SuppressedNotice {
                 incident_id,
-                kind: kind.min().unwrap_or(NoticeKind::Opened),
-                why: suppression.why.clone(),
-                waits: Some((suppression.reason, suppression.events.len() as u64)),
+                kind: kinds.min().unwrap_or(NoticeKind::Opened),
+                explanation: suppression.explanation.clone(),
+                deferral: Some((suppression.reason, suppression.events.len() as u64)),
             });
         }
     }
 
-    pub(super) fn note(
+    pub(super) fn add_timeline_note(
         &mut self,
         incident_id: IncidentId,
         kind: &'static str,
@@ -249,18 +249,18 @@ impl Decision<'_> {
         self.changes.notes.push(TimelineNote::new(incident_id, kind, summary, evidence));
     }
 
-    pub(super) fn settle(
+    pub(super) fn settle_intents(
         &mut self,
         incident_id: IncidentId,
         events: &[i64],
-        why: &str,
-        by: Settlement,
+        outcome: &str,
+        settlement: Settlement,
     ) {
         self.changes.settled.extend(events.iter().map(|event| SettledIntent {
             incident_id,
             event_number: *event,
-            outcome: why.to_owned(),
-            by,
+            outcome: outcome.to_owned(),
+            settlement,
         }));
     }
 }

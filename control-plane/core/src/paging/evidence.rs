@@ -1,81 +1,81 @@
 //! The evidence stored with each decision: the planner's input and its plan.
 
-use super::decide::Decision;
-use super::{GroupRef, Input, Join, Plan, Reach};
+use super::decide::ChangesBuilder;
+use super::{GroupRef, Input, GroupJoin, Plan, EvidenceScope};
 use crate::ids::IncidentId;
 use serde_json::{Value, json};
 
 /// Maximum number of candidates in the evidence for one decision. Any others are only counted.
-pub const EVIDENCE_CANDIDATES: usize = 100;
+pub const MAX_EVIDENCE_CANDIDATES: usize = 100;
 /// Maximum number of candidates, per plan, to visit while building evidence for incidents that are
 /// waiting to be grouped.
-const WAITING_CANDIDATES: usize = 1_000;
+const MAX_GROUP_WAIT_CANDIDATES: usize = 1_000;
 
-impl Decision<'_> {
+impl ChangesBuilder<'_> {
     /// Builds evidence from `subplan` and the subset of the planner's input that concerns the
     /// incident.
-    pub(super) fn evidence(&self, incident_id: IncidentId, reach: Reach, part: &Plan) -> Value {
-        if !self.surroundings.with_evidence {
+    pub(super) fn build_evidence(&self, incident_id: IncidentId, scope: EvidenceScope, subplan: &Plan) -> Value {
+        if !self.context.include_evidence {
             return json!({});
         }
-        let (input, left_out) = self.selector.of(incident_id, reach, EVIDENCE_CANDIDATES);
-        self.stored(&input, left_out, part)
+        let (input, omitted) = self.selector.select(incident_id, scope, MAX_EVIDENCE_CANDIDATES);
+        self.evidence_json(&input, omitted, subplan)
     }
 
     /// Builds the evidence for an incident that is waiting to be grouped. When thousands are
     /// waiting, only the first few include the related incidents.
-    pub(super) fn waiting_evidence(&mut self, incident_id: IncidentId, part: &Plan) -> Value {
-        if !self.surroundings.with_evidence {
+    pub(super) fn group_wait_evidence(&mut self, incident_id: IncidentId, subplan: &Plan) -> Value {
+        if !self.context.include_evidence {
             return json!({});
         }
-        let (input, left_out) = if self.waiting_candidates < WAITING_CANDIDATES {
-            self.selector.of(incident_id, Reach::Causes, EVIDENCE_CANDIDATES)
+        let (input, omitted) = if self.group_wait_candidate_count < MAX_GROUP_WAIT_CANDIDATES {
+            self.selector.select(incident_id, EvidenceScope::Causes, MAX_EVIDENCE_CANDIDATES)
         } else {
-            self.selector.alone(incident_id, EVIDENCE_CANDIDATES)
+            self.selector.select_parents_only(incident_id, MAX_EVIDENCE_CANDIDATES)
         };
-        self.waiting_candidates += input.candidates.len() + left_out;
-        self.stored(&input, left_out, part)
+        self.group_wait_candidate_count += input.candidates.len() + omitted;
+        self.evidence_json(&input, omitted, subplan)
     }
 
     /// Builds the evidence for an announced incident. If the incident leads a group, the evidence
     /// covers that group.
     pub(super) fn lead_evidence(&self, lead: IncidentId) -> Value {
-        if !self.surroundings.with_evidence {
+        if !self.context.include_evidence {
             return json!({});
         }
-        let (mut input, mut left_out) = self.selector.of(lead, Reach::Causes, EVIDENCE_CANDIDATES);
-        if let Some(company) = self.company.get(&lead).filter(|_| left_out > 0) {
-            (input, left_out) = self.selector.of_member(lead, company, EVIDENCE_CANDIDATES);
+        let (mut input, mut omitted) = self.selector.select(lead, EvidenceScope::Causes, MAX_EVIDENCE_CANDIDATES);
+        if let Some(group) = self.group_evidence.get(&lead).filter(|_| omitted > 0) {
+            (input, omitted) = self.selector.select_for_member(lead, group, MAX_EVIDENCE_CANDIDATES);
         }
-        self.stored(&input, left_out, &self.plan.about(lead))
+        self.evidence_json(&input, omitted, &self.plan.for_incident(lead))
     }
 
     /// Builds the evidence for an incident that joins a group.
-    pub(super) fn join_evidence(&self, join: &Join) -> Value {
-        if !self.surroundings.with_evidence {
+    pub(super) fn join_evidence(&self, join: &GroupJoin) -> Value {
+        if !self.context.include_evidence {
             return json!({});
         }
 
-        let company = match join.group {
-            GroupRef::LedBy(lead) => self.company.get(&lead),
-            GroupRef::Known(_) => None,
+        let new_group = match join.group {
+            GroupRef::LedBy(lead) => self.group_evidence.get(&lead),
+            GroupRef::Existing(_) => None,
         };
-        let part = Plan { joins: vec![join.clone()], ..Plan::default() };
-        let mut evidence = match company {
-            Some(company) => {
-                let (input, left_out) = self.selector.of_member(join.incident_id, company, 0);
-                self.stored(&input, left_out, &part)
+        let subplan = Plan { joins: vec![join.clone()], ..Plan::default() };
+        let mut evidence = match new_group {
+            Some(new_group) => {
+                let (input, omitted) = self.selector.select_for_member(join.incident_id, new_group, 0);
+                self.evidence_json(&input, omitted, &subplan)
             }
-            None => self.evidence(join.incident_id, Reach::Parents, &part),
+            None => self.build_evidence(join.incident_id, EvidenceScope::Parents, &subplan),
         };
 
-        if let Some(known) = self.id_of(join.group).and_then(|id| self.groups.get(&id)) {
-            evidence["group"] = json!({ "id": known.id, "lead": known.lead_incident_id });
+        if let Some(group) = self.resolve_group_id(join.group).and_then(|id| self.groups.get(&id)) {
+            evidence["group"] = json!({ "id": group.id, "lead": group.lead_incident_id });
         }
         evidence
     }
 
-    fn stored(&self, input: &Input, left_out: usize, part: &Plan) -> Value {
-        json!({ "now": self.now, "input": input, "left_out": left_out, "plan": part })
+    fn evidence_json(&self, input: &Input, omitted: usize, subplan: &Plan) -> Value {
+        json!({ "now": self.now, "input": input, "left_out": omitted, "plan": subplan })
     }
 }

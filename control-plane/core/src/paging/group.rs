@@ -53,15 +53,15 @@ impl StoredGroup {
     }
 
     /// Converts the group to the planner's representation.
-    pub fn known(&self, unresolved: u32) -> Group {
+    pub fn to_planner_group(&self, unresolved_count: u32) -> Group {
         Group {
             id: self.id,
             cause: self.cause.clone(),
             lead: self.lead_incident_id,
-            newest_started_at: self.newest_started_at,
-            interval_ms: self.interval_ms,
-            quiet: self.quiet,
-            unresolved,
+            latest_started_at: self.newest_started_at,
+            interval: self.interval_ms,
+            is_low_priority: self.quiet,
+            unresolved: unresolved_count,
             severity: None,
         }
     }

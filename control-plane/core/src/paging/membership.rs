@@ -1,84 +1,84 @@
 //! Creates the groups in a plan and adds incidents to groups.
 
 use super::changes::{Membership, Settlement};
-use super::decide::Decision;
-use super::{Candidate, Form, Join, StoredGroup};
+use super::decide::ChangesBuilder;
+use super::{Candidate, PlannedGroup, GroupJoin, StoredGroup};
 use crate::ids::{GroupId, IncidentId};
 use crate::time::TimeDelta;
 use std::collections::BTreeMap;
 
-impl Decision<'_> {
-    pub(super) fn form(&mut self, form: &Form, new_id: &mut dyn FnMut() -> GroupId) {
+impl ChangesBuilder<'_> {
+    pub(super) fn create_group(&mut self, form: &PlannedGroup, new_id: &mut dyn FnMut() -> GroupId) {
         let members: Vec<&Candidate> =
-            form.all().filter_map(|id| self.candidates.get(&id)).copied().collect();
-        let former = self.surroundings.former.get(&(form.lead, form.quiet)).copied();
+            form.member_ids().filter_map(|id| self.candidates.get(&id)).copied().collect();
+        let previous_id = self.context.previous_groups.get(&(form.lead, form.is_low_priority)).copied();
         let group = StoredGroup {
             // Reopen the group that this incident led before, if there is one.
-            id: former.unwrap_or_else(new_id),
+            id: previous_id.unwrap_or_else(new_id),
             cause: form.cause.clone(),
             summary: form.summary.clone(),
             lead_incident_id: form.lead,
             opened_at: self.now,
             resolved_at: None,
             paged: false,
-            quiet: form.quiet,
-            newest_started_at: members.iter().map(|it| it.started_at).max().unwrap_or(self.now),
-            interval_ms: members.iter().map(|one| one.interval_ms).max().unwrap_or(TimeDelta::ZERO),
+            quiet: form.is_low_priority,
+            newest_started_at: members.iter().map(|member| member.started_at).max().unwrap_or(self.now),
+            interval_ms: members.iter().map(|member| member.interval).max().unwrap_or(TimeDelta::ZERO),
         };
 
-        self.changes.formed.insert(form.lead, group.clone());
+        self.changes.new_groups.insert(form.lead, group.clone());
         let incidents = form.suppressed.iter().copied().chain([form.lead]).collect();
         self.changes.memberships.push(Membership { group: group.id, incidents });
-        self.company.insert(form.lead, self.selector.company(form, self.now));
+        self.group_evidence.insert(form.lead, self.selector.group_evidence(form, self.now));
         self.groups.insert(group.id, group);
 
-        if self.plan.sends.iter().all(|send| send.incident_id != form.lead) {
+        if self.plan.announcements.iter().all(|send| send.incident_id != form.lead) {
             let summary = format!("Leads a group: {}", form.summary);
             let evidence = self.lead_evidence(form.lead);
-            self.note(form.lead, "grouped", summary, evidence);
-            self.compare(form.lead, None);
+            self.add_timeline_note(form.lead, "grouped", summary, evidence);
+            self.request_reconcile(form.lead, None);
         }
-        for listed in form.lists() {
-            self.enter(&listed);
+        for join in form.suppressed_joins() {
+            self.apply_join(&join);
         }
     }
 
     /// Adds incidents to existing and new groups.
-    pub(super) fn join(&mut self) {
-        let mut joined: BTreeMap<GroupId, Vec<IncidentId>> = BTreeMap::new();
+    pub(super) fn apply_joins(&mut self) {
+        let mut incidents_by_group: BTreeMap<GroupId, Vec<IncidentId>> = BTreeMap::new();
         for join in &self.plan.joins {
-            let Some(group) = self.enter(join) else { continue };
-            joined.entry(group).or_default().push(join.incident_id);
+            let Some(group) = self.apply_join(join) else { continue };
+            incidents_by_group.entry(group).or_default().push(join.incident_id);
         }
         let memberships =
-            joined.into_iter().map(|(group, incidents)| Membership { group, incidents });
+            incidents_by_group.into_iter().map(|(group, incidents)| Membership { group, incidents });
         self.changes.memberships.extend(memberships);
     }
 
     /// Adds an incident to a group and returns the group's ID.
-    fn enter(&mut self, join: &Join) -> Option<GroupId> {
-        let (id, evidence) = (self.id_of(join.group)?, self.join_evidence(join));
-        let (group, one) = (self.groups.get_mut(&id)?, self.candidates.get(&join.incident_id)?);
-        let (quiet, summary) = (group.quiet, group.summary.clone());
+    fn apply_join(&mut self, join: &GroupJoin) -> Option<GroupId> {
+        let (id, evidence) = (self.resolve_group_id(join.group)?, self.join_evidence(join));
+        let (group, candidate) = (self.groups.get_mut(&id)?, self.candidates.get(&join.incident_id)?);
+        let (low_priority, summary) = (group.quiet, group.summary.clone());
         if !join.suppressed {
-            group.newest_started_at = group.newest_started_at.max(one.started_at);
-            group.interval_ms = group.interval_ms.max(one.interval_ms);
-            self.changes.groups.insert(id, group.clone());
+            group.newest_started_at = group.newest_started_at.max(candidate.started_at);
+            group.interval_ms = group.interval_ms.max(candidate.interval);
+            self.changes.updated_groups.insert(id, group.clone());
         }
 
-        let known = self.snapshot.groups.contains_key(&id).then_some(id);
-        let (how, why, by) = if join.suppressed {
-            self.compare(join.incident_id, known);
+        let existing_group_id = self.snapshot.groups.contains_key(&id).then_some(id);
+        let (action, outcome, settlement) = if join.suppressed {
+            self.request_reconcile(join.incident_id, existing_group_id);
             ("Listed without a notification in", "", Settlement::Joined)
         } else {
-            match self.announce(join.incident_id, quiet, known) {
+            match self.announce(join.incident_id, low_priority, existing_group_id) {
                 None => ("Joined", "queued with its group", Settlement::Joined),
-                Some(why) => ("Nobody was notified of", why, Settlement::Nobody),
+                Some(explanation) => ("Nobody was notified of", explanation, Settlement::Nobody),
             }
         };
 
-        self.note(join.incident_id, "grouped", format!("{how} a group: {summary}"), evidence);
-        self.settle(join.incident_id, &join.events, why, by);
+        self.add_timeline_note(join.incident_id, "grouped", format!("{action} a group: {summary}"), evidence);
+        self.settle_intents(join.incident_id, &join.events, outcome, settlement);
         Some(id)
     }
 }

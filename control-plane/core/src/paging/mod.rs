@@ -50,35 +50,35 @@ use std::collections::{BTreeMap, BTreeSet};
 
 pub use affected::AffectedMonitors;
 pub use alerts::{
-    AlertChanges, AlertKey, AlertMessage, AlertSnapshot, FORECAST_MS, FollowUp, Forecast,
-    HeldMember, Level, Mark, Outbox, RETURN_MS, Regrade, compare, forecast,
+    AlertChanges, AlertKey, AlertMessage, AlertSnapshot, FORECAST_HORIZON, FollowUp, Forecast,
+    AlertMembership, AlertLevel, ReconcileRequest, Outbox, RESUME_GRACE_PERIOD, SeverityChange, reconcile_alerts, forecast,
 };
-pub use cause::{Cause, CauseKind, shared};
+pub use cause::{Cause, CauseKind, shared_causes};
 pub use changes::{
     Membership, PagingChanges, PostponedIntent, SettledIntent, Settlement, SuppressedNotice,
     TimelineNote,
 };
-pub use concern::{EvidenceSelector, GroupEvidence, Reach, SuppressionReason};
-pub use decide::{Surroundings, decide};
-pub use evidence::EVIDENCE_CANDIDATES;
+pub use concern::{EvidenceSelector, GroupEvidence, EvidenceScope, SuppressionReason};
+pub use decide::{DecisionContext, changes_from_plan};
+pub use evidence::MAX_EVIDENCE_CANDIDATES;
 pub use group::{GroupState, StoredGroup};
-pub use network::network_of;
+pub use network::network_prefix;
 pub use parents::{Parent, ParentState};
-pub use parts::LaterParts;
+pub use parts::DeferredBatches;
 pub use recipients::{ChannelTarget, RecipientResolver};
 pub use snapshot::{
-    INTENT_WAIT_MS, LastDown, MonitorFacts, Neighbours, PagingSnapshot, ParentFacts,
-    RECENT_WARNING_MS, Reception, WaitingIntent, causes_to_count, is_about_certificate,
-    is_recent_warning, population,
+    MAX_INTENT_DELAY, LastOutage, MonitorFacts, MonitorPopulation, PagingSnapshot, ParentFacts,
+    RECENT_WARNING_WINDOW, AlertDeliveryStatus, QueuedIntent, causes_to_count, is_certificate_related,
+    is_recent_warning, count_population,
 };
-pub use stage::QUORUM_ENDED;
+pub use stage::QUORUM_LOST_REASON;
 
 /// Minimum time between two notifications about the same group.
-pub const GROUP_UPDATE_MS: TimeDelta = TimeDelta::from_mins(1);
+pub const MIN_GROUP_UPDATE_INTERVAL: TimeDelta = TimeDelta::from_mins(1);
 
 /// How often a suppressed notification is reconsidered, since a silence may end early or a
 /// dependency may recover.
-pub const RECHECK_MS: TimeDelta = TimeDelta::from_secs(5);
+pub const RECHECK_INTERVAL: TimeDelta = TimeDelta::from_secs(5);
 
 /// The state needed to plan announcements.
 #[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize)]
@@ -110,22 +110,28 @@ pub struct Candidate {
     pub paged: bool,
     /// Whether the incident was announced, but no receiver accepted its alert in time.
     #[serde(default, skip_serializing_if = "std::ops::Not::not")]
-    pub is_unheard: bool,
+    #[serde(rename = "is_unheard")]
+pub is_undelivered: bool,
     /// The latest time at or after which a quorum of regions started a failed check, or `None` if
     /// not applicable.
     #[serde(default, skip_serializing_if = "Option::is_none")]
-    pub failed_at: Option<Timestamp>,
+    #[serde(rename = "failed_at")]
+pub quorum_failed_at: Option<Timestamp>,
     /// The ID of the open group that the incident belongs to, if any.
     pub group: Option<GroupId>,
     /// The incident's pending intents, in event order.
-    pub waiting: Vec<Waiting>,
-    pub traits: Traits,
+    #[serde(rename = "waiting")]
+pub pending: Vec<PendingIntent>,
+    #[serde(rename = "traits")]
+pub attributes: GroupingAttributes,
     pub parents: Vec<Parent>,
     /// The monitor's check interval. Two regions may detect the same failure up to this far apart.
-    pub interval_ms: TimeDelta,
+    #[serde(rename = "interval_ms")]
+pub interval: TimeDelta,
     /// How long it takes, after a dependency recovers, to find out whether this monitor has
     /// recovered too.
-    pub recheck_ms: TimeDelta,
+    #[serde(rename = "recheck_ms")]
+pub recovery_window: TimeDelta,
     /// The silence or maintenance window that currently applies to the incident.
     #[serde(rename = "hold")]
     pub suppression: Option<ActiveSuppression>,
@@ -141,21 +147,26 @@ pub struct Candidate {
     /// Whether the monitor was already degraded or without data before an upgrade from a version
     /// that didn't notify about that.
     #[serde(default, skip_serializing_if = "std::ops::Not::not")]
-    pub before_upgrade: bool,
+    #[serde(rename = "before_upgrade")]
+pub predates_upgrade: bool,
     /// Whether the outage had already ended by the time that late results revealed it.
     #[serde(default, skip_serializing_if = "std::ops::Not::not")]
-    pub found_late: bool,
+    #[serde(rename = "found_late")]
+pub detected_late: bool,
     /// Whether a sustained outage has just ended, with the last regions possibly still recovering.
     #[serde(default, skip_serializing_if = "std::ops::Not::not")]
-    pub recovers: bool,
+    #[serde(rename = "recovers")]
+pub is_recovering: bool,
     /// Whether this is a warning that has already waited to be grouped with others that share its
     /// cause.
     #[serde(default, skip_serializing_if = "std::ops::Not::not")]
-    pub is_collected: bool,
+    #[serde(rename = "is_collected")]
+pub has_waited_for_group: bool,
     /// Whether the incident is resolved and was covered throughout by a silence or maintenance
     /// window.
     #[serde(default, skip_serializing_if = "std::ops::Not::not")]
-    pub was_covered: bool,
+    #[serde(rename = "was_covered")]
+pub was_fully_suppressed: bool,
     /// The notification's severity. Incidents are only grouped if their severities match.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub severity: Option<Severity>,
@@ -176,17 +187,18 @@ impl Candidate {
 
 /// A notification request that hasn't been acted on yet.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize)]
-pub struct Waiting {
+pub struct PendingIntent {
     pub event_number: i64,
     pub kind: NoticeKind,
     pub due_at: Timestamp,
     /// Whether the notification is low priority, because fewer regions than the quorum are down.
-    pub quiet: bool,
+    #[serde(rename = "quiet")]
+pub is_low_priority: bool,
 }
 
 /// The attributes that may reveal a common cause between incidents.
 #[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize)]
-pub struct Traits {
+pub struct GroupingAttributes {
     /// The token server's host and port. Only set if the token server is the reason for missing
     /// data.
     #[serde(default, skip_serializing_if = "Option::is_none")]
@@ -212,11 +224,14 @@ pub struct Group {
     /// The lead incident, whose ID identifies the group's alerts.
     pub lead: IncidentId,
     /// When the most recent member started failing.
-    pub newest_started_at: Timestamp,
+    #[serde(rename = "newest_started_at")]
+pub latest_started_at: Timestamp,
     /// The longest check interval among the members.
-    pub interval_ms: TimeDelta,
+    #[serde(rename = "interval_ms")]
+pub interval: TimeDelta,
     /// Whether the group is low priority, because its members aren't down in a quorum of regions.
-    pub quiet: bool,
+    #[serde(rename = "quiet")]
+pub is_low_priority: bool,
     /// Number of open members, excluding incidents that are only listed as dependants.
     pub unresolved: u32,
     /// The severity shared by the group's members.
@@ -227,18 +242,23 @@ pub struct Group {
 /// The announcement and grouping decisions, to be applied in one transaction.
 #[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize)]
 pub struct Plan {
-    pub forms: Vec<Form>,
-    pub joins: Vec<Join>,
-    pub sends: Vec<Send>,
+    #[serde(rename = "forms")]
+pub new_groups: Vec<PlannedGroup>,
+    pub joins: Vec<GroupJoin>,
+    #[serde(rename = "sends")]
+pub announcements: Vec<PlannedAnnouncement>,
     /// Intents that need no notification of their own.
-    pub folds: Vec<Fold>,
+    #[serde(rename = "folds")]
+pub dismissals: Vec<DismissedIntents>,
     /// Intents that are postponed.
     #[serde(rename = "holds")]
     pub suppressions: Vec<SuppressedIntents>,
     /// Incidents that leave their group, because they need a notification of their own.
-    pub leaves: Vec<IncidentId>,
+    #[serde(rename = "leaves")]
+pub ungrouped: Vec<IncidentId>,
     /// Groups to close.
-    pub closes: Vec<GroupId>,
+    #[serde(rename = "closes")]
+pub closed_groups: Vec<GroupId>,
 }
 
 impl Plan {
@@ -250,7 +270,7 @@ impl Plan {
 /// A group to create. Its lead appears in [`Plan::announcements`], unless it was already announced
 /// on its own.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
-pub struct Form {
+pub struct PlannedGroup {
     pub cause: Cause,
     pub lead: IncidentId,
     /// The group's members, excluding the lead.
@@ -259,14 +279,15 @@ pub struct Form {
     /// notifications are suppressed.
     #[serde(rename = "held")]
     pub suppressed: Vec<IncidentId>,
-    pub quiet: bool,
+    #[serde(rename = "quiet")]
+pub is_low_priority: bool,
     /// One-sentence description shown to users.
     pub summary: String,
 }
 
 /// Adds an incident to a group. This also announces the incident, unless it is `suppressed`.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
-pub struct Join {
+pub struct GroupJoin {
     pub incident_id: IncidentId,
     pub group: GroupRef,
     /// Event numbers of the intents that are fulfilled by joining the group.
@@ -281,32 +302,36 @@ pub struct Join {
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(rename_all = "snake_case")]
 pub enum GroupRef {
-    Known(GroupId),
+    #[serde(rename = "known")]
+Existing(GroupId),
     LedBy(IncidentId),
 }
 
 /// An incident's opening, escalation or resolution that should be announced now.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
-pub struct Send {
+pub struct PlannedAnnouncement {
     pub incident_id: IncidentId,
     pub event_number: i64,
     pub kind: NoticeKind,
     /// Whether the incident has already resolved, so that its opening and resolution are announced
     /// together.
     pub opening_included: bool,
-    pub quiet: bool,
+    #[serde(rename = "quiet")]
+pub is_low_priority: bool,
     /// The new group that this incident leads, if any.
     pub group: Option<GroupRef>,
     /// Event numbers of the incident's other intents that this announcement also covers.
-    pub folded: Vec<i64>,
+    #[serde(rename = "folded")]
+pub merged_events: Vec<i64>,
 }
 
 /// An incident's intents that are dropped without a notification.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
-pub struct Fold {
+pub struct DismissedIntents {
     pub incident_id: IncidentId,
     pub events: Vec<i64>,
-    pub why: String,
+    #[serde(rename = "why")]
+pub explanation: String,
 }
 
 /// An incident's intents that are postponed to a later time.
@@ -318,7 +343,8 @@ pub struct SuppressedIntents {
     pub until: Timestamp,
     pub reason: SuppressionReason,
     /// Human-readable form of `reason`.
-    pub why: String,
+    #[serde(rename = "why")]
+pub explanation: String,
 }
 
 /// The form of [`SuppressedIntents`] in stored evidence. Older versions didn't store `reason`.
@@ -328,14 +354,15 @@ struct StoredSuppressedIntents {
     events: Vec<i64>,
     until: Timestamp,
     reason: Option<SuppressionReason>,
-    why: String,
+    #[serde(rename = "why")]
+explanation: String,
 }
 
 impl From<StoredSuppressedIntents> for SuppressedIntents {
     fn from(stored: StoredSuppressedIntents) -> Self {
-        let StoredSuppressedIntents { incident_id, events, until, reason, why } = stored;
-        let reason = reason.unwrap_or_else(|| SuppressionReason::of_older(&why));
-        Self { incident_id, events, until, reason, why }
+        let StoredSuppressedIntents { incident_id, events, until, reason, explanation } = stored;
+        let reason = reason.unwrap_or_else(|| SuppressionReason::from_legacy_text(&explanation));
+        Self { incident_id, events, until, reason, explanation }
     }
 }
 

@@ -1,12 +1,12 @@
 //! Turns an incident into the content of a notification.
 
 use super::PagingSnapshot;
-use crate::incident::{Delay, Incident};
-use crate::notification::{Notice, NoticeAffected, NoticeEnd, NoticeKind, NoticeSubject};
+use crate::incident::{DetectionDelay, Incident};
+use crate::notification::{Notice, NoticeAffectedMonitors, NoticeEnd, NoticeKind, NoticeSubject};
 
 impl PagingSnapshot {
     /// Builds a notification that describes the current state of `incident`.
-    pub(super) fn notice(&self, incident: &Incident, kind: NoticeKind, public_url: &str) -> Notice {
+    pub(super) fn build_notice(&self, incident: &Incident, kind: NoticeKind, public_url: &str) -> Notice {
         let monitor = self.monitor(incident);
         let url = public_url.trim_end_matches('/');
         Notice {
@@ -18,7 +18,7 @@ impl PagingSnapshot {
                 id: incident.subject_id.clone(),
                 name: incident.subject_name.clone(),
             },
-            labels: self.facts(incident).labels,
+            labels: self.routing_facts(incident).labels,
             target: monitor.map(|monitor| monitor.spec.target.clone()),
             verdict: incident.notice_verdict().to_owned(),
             scope: incident.scope.as_str().to_owned(),
@@ -26,12 +26,12 @@ impl PagingSnapshot {
             summary: incident.summary.clone(),
             cause: incident.cause.clone(),
             regions: incident.regions.clone(),
-            started_at_ms: incident.started_at,
-            opened_at_ms: incident.opened_at,
-            resolved_at_ms: incident.resolved_at,
-            recovered_at_ms: incident.recovered_at.filter(|at| Some(*at) < incident.resolved_at),
+            started_at: incident.started_at,
+            opened_at: incident.opened_at,
+            resolved_at: incident.resolved_at,
+            recovered_at: incident.recovered_at.filter(|at| Some(*at) < incident.resolved_at),
             end: incident.details.end.map(|end| NoticeEnd {
-                late: incident.details.delay.map(Delay::sentence),
+                delay_reason: incident.details.delay.map(DetectionDelay::description),
                 ..end.into()
             }),
             title: monitor
@@ -43,15 +43,15 @@ impl PagingSnapshot {
             group: None,
             affected: (self.affected.get(&incident.id))
                 .filter(|_| incident.resolved_at.is_none())
-                .map(NoticeAffected::from),
-            collected: None,
+                .map(NoticeAffectedMonitors::from),
+            digest: None,
             output: monitor
-                .and_then(|it| it.output.clone())
+                .and_then(|monitor| monitor.output.clone())
                 .filter(|_| incident.resolved_at.is_none()),
             follow_up: None,
             is_partial: false,
             is_low_priority: !incident.paged,
-            is_raised: false,
+            severity_increased: false,
         }
     }
 }

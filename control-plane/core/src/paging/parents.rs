@@ -13,7 +13,7 @@
 //! - A child that started failing after the parent's data stopped is not delayed.
 //! - In a dependency cycle, only the monitors that failed later are delayed.
 
-use super::{Candidate, RECHECK_MS};
+use super::{Candidate, RECHECK_INTERVAL};
 use crate::time::{TimeDelta, Timestamp};
 use serde::{Deserialize, Serialize};
 use std::collections::{BTreeMap, BTreeSet};
@@ -27,16 +27,16 @@ pub struct Parent {
 }
 
 /// Limits a child's grace period after its parent recovers, as a multiple of
-/// [`Candidate::recheck_ms`] since the child started failing. Without this limit, a flapping parent
+/// [`Candidate::recovery_window`] since the child started failing. Without this limit, a flapping parent
 /// could hide the child's failure indefinitely.
-const PATIENCE: i64 = 3;
+const MAX_GRACE_RECHECKS: i64 = 3;
 
 /// How long a child waits for a parent that was down when its data stopped. This is long enough for
 /// the parent's agent to reconnect, or for another agent to take over and report.
-const NO_DATA_MS: TimeDelta = TimeDelta::from_mins(2);
+const PARENT_NO_DATA_TIMEOUT: TimeDelta = TimeDelta::from_mins(2);
 
 /// How long a child waits for its parent's next check, or for the parent's alert to be delivered.
-pub(super) const UNSEEN_MS: TimeDelta = TimeDelta::from_mins(1);
+pub(super) const PARENT_WAIT_TIMEOUT: TimeDelta = TimeDelta::from_mins(1);
 
 /// The health of a parent monitor, as it affects dependent monitors.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize)]
@@ -44,16 +44,19 @@ pub(super) const UNSEEN_MS: TimeDelta = TimeDelta::from_mins(1);
 pub enum ParentState {
     /// The parent is not down. `since` is when it last recovered from an outage, or 0 if there was
     /// none.
-    Well {
+    #[serde(rename = "well")]
+Healthy {
         since: Timestamp,
         /// When a region last reported the parent as healthy. Absent from older evidence.
         #[serde(default, skip_serializing_if = "Option::is_none")]
-        seen_at: Option<Timestamp>,
+        #[serde(rename = "seen_at")]
+last_healthy_at: Option<Timestamp>,
     },
     /// A quorum of regions reports the parent as down.
     Down,
     /// The parent was down when its results became stale, at `since`.
-    Lost { since: Timestamp },
+    #[serde(rename = "lost")]
+StaleWhileDown { since: Timestamp },
     /// Confirmation checks are running and will finish by `until`.
     Confirming { until: Timestamp },
     /// The parent has no data.
@@ -63,18 +66,18 @@ pub enum ParentState {
 /// A notification delay caused by a parent monitor.
 pub(super) struct ParentSuppression<'a> {
     pub(super) until: Timestamp,
-    pub(super) why: String,
-    pub(super) down: Option<&'a str>,
+    pub(super) explanation: String,
+    pub(super) down_parent: Option<&'a str>,
 }
 
 /// Open candidates indexed by name, used to detect dependency cycles.
-pub(super) struct Graph<'a>(BTreeMap<&'a str, &'a Candidate>);
+pub(super) struct DependencyGraph<'a>(BTreeMap<&'a str, &'a Candidate>);
 
-impl<'a> Graph<'a> {
+impl<'a> DependencyGraph<'a> {
     pub(super) fn new(candidates: &'a [Candidate]) -> Self {
         let mut open: Vec<_> = candidates.iter().filter(|candidate| !candidate.resolved).collect();
         // Sort outages last, so that they replace warnings for the same monitor in the map.
-        open.sort_by_key(|one| one.paged || one.waiting.iter().any(|waiting| !waiting.quiet));
+        open.sort_by_key(|candidate| candidate.paged || candidate.pending.iter().any(|intent| !intent.is_low_priority));
         Self(open.into_iter().map(|candidate| (candidate.name.as_str(), candidate)).collect())
     }
 
@@ -84,112 +87,112 @@ impl<'a> Graph<'a> {
 
     /// Returns `true` if nobody is being notified of `parent`'s outage, even though it isn't
     /// silenced.
-    fn is_unheard(&self, parent: &str, now: Timestamp) -> bool {
+    fn is_outage_unreported(&self, parent: &str, now: Timestamp) -> bool {
         self.get(parent).is_some_and(|parent| {
-            let is_delayed = !parent.paged && parent.notify_at > Some(now + UNSEEN_MS);
-            parent.suppression.is_none() && (parent.is_unheard || is_delayed)
+            let is_delayed = !parent.paged && parent.notify_at > Some(now + PARENT_WAIT_TIMEOUT);
+            parent.suppression.is_none() && (parent.is_undelivered || is_delayed)
         })
     }
 
     /// Returns the delay, if any, that a parent imposes on `child` at `now`.
-    pub(super) fn suppression_of(
+    pub(super) fn find_suppression(
         &self,
         child: &'a Candidate,
         now: Timestamp,
     ) -> Option<ParentSuppression<'a>> {
         let parents = child.parents.iter();
-        let mut found = parents.filter_map(|parent| self.suppression_by(child, parent, now));
-        let first = found.next()?;
+        let mut suppressions = parents.filter_map(|parent| self.suppression_from_parent(child, parent, now));
+        let first = suppressions.next()?;
         // Prefer a parent that is currently down, because it explains the failure better than one
         // that has recovered.
-        Some(if first.down.is_some() {
+        Some(if first.down_parent.is_some() {
             first
         } else {
-            found.find(|other| other.down.is_some()).unwrap_or(first)
+            suppressions.find(|other| other.down_parent.is_some()).unwrap_or(first)
         })
     }
 
-    fn suppression_by(
+    fn suppression_from_parent(
         &self,
         child: &'a Candidate,
         parent: &'a Parent,
         now: Timestamp,
     ) -> Option<ParentSuppression<'a>> {
         let name = &parent.name;
-        let until = now.saturating_add(RECHECK_MS);
+        let until = now.saturating_add(RECHECK_INTERVAL);
         match parent.state {
             ParentState::Unknown => None,
-            ParentState::Down | ParentState::Lost { .. }
-                if self.comes_first(child, name) || self.is_unheard(name, now) =>
+            ParentState::Down | ParentState::StaleWhileDown { .. }
+                if self.failed_first_in_cycle(child, name) || self.is_outage_unreported(name, now) =>
             {
                 None
             }
             ParentState::Down => Some(ParentSuppression {
                 until,
-                why: format!("it depends on {name}, which is down"),
-                down: Some(name),
+                explanation: format!("it depends on {name}, which is down"),
+                down_parent: Some(name),
             }),
             // The child started failing after the parent's data stopped, so there is no evidence of
             // a link.
-            ParentState::Lost { since } if child.started_at >= since => None,
+            ParentState::StaleWhileDown { since } if child.started_at >= since => None,
             // Compare the absolute difference, because `since` can be far in the future if the
             // clock was set back.
-            ParentState::Lost { since } if (now - since).abs() >= NO_DATA_MS => None,
-            ParentState::Lost { since } => Some(ParentSuppression {
-                until: since.saturating_add(NO_DATA_MS).min(until),
-                why: format!("it depends on {name}, which was down when it was last seen"),
-                down: Some(name),
+            ParentState::StaleWhileDown { since } if (now - since).abs() >= PARENT_NO_DATA_TIMEOUT => None,
+            ParentState::StaleWhileDown { since } => Some(ParentSuppression {
+                until: since.saturating_add(PARENT_NO_DATA_TIMEOUT).min(until),
+                explanation: format!("it depends on {name}, which was down when it was last seen"),
+                down_parent: Some(name),
             }),
             ParentState::Confirming { until } if now >= until => None,
-            ParentState::Confirming { .. } if self.comes_first(child, name) => None,
+            ParentState::Confirming { .. } if self.failed_first_in_cycle(child, name) => None,
             ParentState::Confirming { until } => Some(ParentSuppression {
                 until: now.saturating_add(TimeDelta::from_secs(1)).min(until),
-                why: format!("it depends on {name}, whose own failure is being confirmed"),
-                down: None,
+                explanation: format!("it depends on {name}, whose own failure is being confirmed"),
+                down_parent: None,
             }),
-            ParentState::Well { since, seen_at } => {
-                let known_at = since.saturating_add(child.recheck_ms);
-                let fell_together = since > child.started_at;
-                let patience = child.recheck_ms.saturating_mul(PATIENCE);
-                let patient = now - child.started_at <= patience;
-                let is_early = patient && now < known_at;
-                if fell_together && (is_early || child.failed_at.is_some_and(|at| at <= since)) {
+            ParentState::Healthy { since, last_healthy_at } => {
+                let grace_ends_at = since.saturating_add(child.recovery_window);
+                let outages_overlapped = since > child.started_at;
+                let max_grace = child.recovery_window.saturating_mul(MAX_GRACE_RECHECKS);
+                let within_max_grace = now - child.started_at <= max_grace;
+                let in_grace_period = within_max_grace && now < grace_ends_at;
+                if outages_overlapped && (in_grace_period || child.quorum_failed_at.is_some_and(|at| at <= since)) {
                     return Some(ParentSuppression {
-                        until: if is_early { known_at.min(until) } else { until },
-                        why: format!("{name}, which it depends on, has just come back"),
-                        down: None,
+                        until: if in_grace_period { grace_ends_at.min(until) } else { until },
+                        explanation: format!("{name}, which it depends on, has just come back"),
+                        down_parent: None,
                     });
                 }
 
                 // Wait for the parent's next check, in case both failed together and the child was
                 // simply checked first.
-                let unseen = seen_at.is_some_and(|at| at < child.started_at);
-                (unseen && now - child.started_at < UNSEEN_MS).then(|| ParentSuppression {
+                let parent_unchecked = last_healthy_at.is_some_and(|at| at < child.started_at);
+                (parent_unchecked && now - child.started_at < PARENT_WAIT_TIMEOUT).then(|| ParentSuppression {
                     until: now.saturating_add(TimeDelta::from_secs(1)),
-                    why: format!("it depends on {name}, which has not been checked since"),
-                    down: None,
+                    explanation: format!("it depends on {name}, which has not been checked since"),
+                    down_parent: None,
                 })
             }
         }
     }
 
     /// Returns `true` if `child` and `parent` are in a dependency cycle and `child` failed first.
-    fn comes_first(&self, child: &Candidate, parent: &str) -> bool {
+    fn failed_first_in_cycle(&self, child: &Candidate, parent: &str) -> bool {
         let Some(parent) = self.0.get(parent) else { return false };
-        self.reaches(parent, &child.name)
+        self.depends_on(parent, &child.name)
             && (child.started_at, &child.name) < (parent.started_at, &parent.name)
     }
 
-    fn reaches(&self, from: &'a Candidate, name: &str) -> bool {
-        let mut seen = BTreeSet::new();
-        let mut next = vec![from];
-        while let Some(candidate) = next.pop() {
+    fn depends_on(&self, from: &'a Candidate, name: &str) -> bool {
+        let mut visited = BTreeSet::new();
+        let mut stack = vec![from];
+        while let Some(candidate) = stack.pop() {
             if candidate.name == name {
                 return true;
             }
-            if seen.insert(candidate.name.as_str()) {
+            if visited.insert(candidate.name.as_str()) {
                 let parents = candidate.parents.iter();
-                next.extend(parents.filter_map(|parent| self.0.get(parent.name.as_str())));
+                stack.extend(parents.filter_map(|parent| self.0.get(parent.name.as_str())));
             }
         }
         false

@@ -5,7 +5,7 @@
 //! within its group or stays suppressed. These decisions are deferred to later batches. A new group
 //! is never split, and a monitor is never separated from its dependants.
 
-use super::stage::end_waits;
+use super::stage::is_resolution_pending;
 use super::{Candidate, GroupRef, Input, Plan, SuppressionReason};
 use crate::ids::{GroupId, IncidentId};
 use crate::notification::NoticeKind;
@@ -15,90 +15,90 @@ use std::collections::{BTreeMap, BTreeSet};
 
 /// The incidents that are excluded from the first transaction of a paging round.
 #[derive(Debug, Default, PartialEq, Eq)]
-pub struct LaterParts {
+pub struct DeferredBatches {
     /// The incident IDs for each subsequent transaction.
-    pub parts: Vec<BTreeSet<IncidentId>>,
+    pub batches: Vec<BTreeSet<IncidentId>>,
     /// The incidents in all batches, plus resolved incidents whose recovery notification isn't due
     /// yet.
-    pub left_out: BTreeSet<IncidentId>,
+    pub excluded: BTreeSet<IncidentId>,
 }
 
-impl LaterParts {
+impl DeferredBatches {
     /// Splits the plan into batches of at most `batch_size` incidents.
     ///
     /// If there are no more than `batch_size` incidents in total, they stay in the first
     /// transaction. A group that fits in one batch is kept together, so that it produces a single
     /// message.
-    pub fn new(input: &Input, plan: &Plan, size: usize, now: Timestamp) -> Self {
-        let parents = input.candidates.iter().flat_map(|it| &it.parents);
+    pub fn new(input: &Input, plan: &Plan, batch_size: usize, now: Timestamp) -> Self {
+        let parents = input.candidates.iter().flat_map(|candidate| &candidate.parents);
         let parents: BTreeSet<&str> = parents.map(|parent| parent.name.as_str()).collect();
-        let is_independent = |it: &&Candidate| {
-            it.subject == SubjectKind::Monitor
-                && it.parents.is_empty()
-                && !parents.contains(it.name.as_str())
-                && !it.is_degraded()
+        let is_independent = |candidate: &&Candidate| {
+            candidate.subject == SubjectKind::Monitor
+                && candidate.parents.is_empty()
+                && !parents.contains(candidate.name.as_str())
+                && !candidate.is_degraded()
         };
         let independent: BTreeMap<IncidentId, &Candidate> =
-            input.candidates.iter().filter(is_independent).map(|it| (it.incident_id, it)).collect();
+            input.candidates.iter().filter(is_independent).map(|candidate| (candidate.incident_id, candidate)).collect();
 
-        let mut by_group = by_group(plan, &independent);
-        if by_group.values().map(Vec::len).sum::<usize>() <= size {
+        let mut by_group = deferrable_by_group(plan, &independent);
+        if by_group.values().map(Vec::len).sum::<usize>() <= batch_size {
             by_group.clear();
         }
 
-        let mut parts: Vec<BTreeSet<IncidentId>> = Vec::new();
-        for some in by_group.values().flat_map(|incidents| incidents.chunks(size)) {
-            match parts.last_mut().filter(|part| part.len() + some.len() <= size) {
-                Some(part) => part.extend(some),
-                None => parts.push(some.iter().copied().collect()),
+        let mut batches: Vec<BTreeSet<IncidentId>> = Vec::new();
+        for chunk in by_group.values().flat_map(|incidents| incidents.chunks(batch_size)) {
+            match batches.last_mut().filter(|batch| batch.len() + chunk.len() <= batch_size) {
+                Some(batch) => batch.extend(chunk),
+                None => batches.push(chunk.iter().copied().collect()),
             }
         }
 
-        let resting = independent.values().filter(|it| it.resolved && end_waits(it, now));
-        let resting = resting.map(|it| it.incident_id);
-        Self { left_out: parts.iter().flatten().copied().chain(resting).collect(), parts }
+        let not_due = independent.values().filter(|candidate| candidate.resolved && is_resolution_pending(candidate, now));
+        let not_due_ids = not_due.map(|candidate| candidate.incident_id);
+        Self { excluded: batches.iter().flatten().copied().chain(not_due_ids).collect(), batches }
     }
 
     /// Returns the input and plan for the first transaction. A group stays open if any of its
     /// incidents is excluded.
-    pub fn first(&self, mut input: Input, now: Timestamp) -> (Input, Plan) {
-        let left_out =
-            input.candidates.extract_if(.., |it| self.left_out.contains(&it.incident_id));
-        let open: BTreeSet<GroupId> = left_out.filter_map(|it| it.group).collect();
+    pub fn plan_first_batch(&self, mut input: Input, now: Timestamp) -> (Input, Plan) {
+        let excluded =
+            input.candidates.extract_if(.., |candidate| self.excluded.contains(&candidate.incident_id));
+        let keep_open: BTreeSet<GroupId> = excluded.filter_map(|candidate| candidate.group).collect();
         let mut plan = super::plan(&input, now);
-        plan.closes.retain(|group| !open.contains(group));
+        plan.closed_groups.retain(|group| !keep_open.contains(group));
         (input, plan)
     }
 }
 
 /// Returns the incidents whose decisions affect no other decision, keyed by the group that they are
 /// in or are joining.
-fn by_group(
+fn deferrable_by_group(
     plan: &Plan,
     independent: &BTreeMap<IncidentId, &Candidate>,
 ) -> BTreeMap<Option<GroupId>, Vec<IncidentId>> {
-    let mut groups = BTreeMap::new();
-    let news = plan.sends.iter().filter(|it| it.kind != NoticeKind::Opened && !it.opening_included);
-    for id in news.map(|it| it.incident_id).chain(plan.folds.iter().map(|it| it.incident_id)) {
-        groups.extend(independent.get(&id).and_then(|it| Some((id, Some(it.group?)))));
+    let mut group_by_incident = BTreeMap::new();
+    let updates = plan.announcements.iter().filter(|send| send.kind != NoticeKind::Opened && !send.opening_included);
+    for id in updates.map(|decision| decision.incident_id).chain(plan.dismissals.iter().map(|decision| decision.incident_id)) {
+        group_by_incident.extend(independent.get(&id).and_then(|candidate| Some((id, Some(candidate.group?)))));
     }
 
-    for suppressed in plan.suppressions.iter().filter(|it| it.reason != SuppressionReason::Group) {
+    for suppressed in plan.suppressions.iter().filter(|suppression| suppression.reason != SuppressionReason::Group) {
         let candidate = independent.get(&suppressed.incident_id);
-        groups.extend(candidate.map(|it| (it.incident_id, it.group)));
+        group_by_incident.extend(candidate.map(|candidate| (candidate.incident_id, candidate.group)));
     }
 
     for join in &plan.joins {
-        if let GroupRef::Known(group) = join.group
-            && independent.get(&join.incident_id).is_some_and(|it| !it.resolved)
+        if let GroupRef::Existing(group) = join.group
+            && independent.get(&join.incident_id).is_some_and(|candidate| !candidate.resolved)
         {
-            groups.insert(join.incident_id, Some(group));
+            group_by_incident.insert(join.incident_id, Some(group));
         }
     }
 
-    let mut found: BTreeMap<Option<GroupId>, Vec<IncidentId>> = BTreeMap::new();
-    for (incident_id, group) in groups {
-        found.entry(group).or_default().push(incident_id);
+    let mut incidents_by_group: BTreeMap<Option<GroupId>, Vec<IncidentId>> = BTreeMap::new();
+    for (incident_id, group) in group_by_incident {
+        incidents_by_group.entry(group).or_default().push(incident_id);
     }
-    found
+    incidents_by_group
 }

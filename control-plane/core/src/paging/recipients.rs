@@ -3,7 +3,7 @@
 use super::{AffectedMonitors, PagingSnapshot};
 use crate::ids::{ChannelId, IncidentId};
 use crate::incident::Incident;
-use crate::notification::route::{Facts, NO_ROUTE, Recipients, Route, matching, recipients};
+use crate::notification::route::{IncidentAttributes, NO_ROUTE_REASON, Recipients, Route, matching_routes, select_recipients};
 use crate::subject::SubjectKind;
 use crate::time::{TimeDelta, Timestamp};
 use std::collections::{BTreeMap, BTreeSet};
@@ -20,14 +20,14 @@ pub struct ChannelTarget {
     pub is_default: bool,
     /// Whether the messages are read by humans. Other channels feed automated systems and receive
     /// every change.
-    pub is_read: bool,
+    pub is_human_facing: bool,
     /// Whether to send each incident separately, because the receiver does its own grouping and
     /// routing.
     pub is_per_incident: bool,
     /// Whether the channel is disabled, in which case its messages become dead letters.
     pub is_disabled: bool,
     /// Interval between reminders about an unacknowledged outage.
-    pub remind_every_ms: Option<TimeDelta>,
+    pub remind_every: Option<TimeDelta>,
 }
 
 /// Maps incidents to channels using an organisation's routes.
@@ -36,38 +36,38 @@ pub struct RecipientResolver {
     pub channels: BTreeMap<ChannelId, ChannelTarget>,
     pub routes: Vec<Route>,
     /// The time at which the routes' active hours are evaluated.
-    pub at: Timestamp,
+    pub evaluated_at: Timestamp,
 }
 
 impl RecipientResolver {
     /// Returns the channels that a notification about `incident` would currently be sent to.
-    pub(super) fn now(&self, snapshot: &PagingSnapshot, incident: &Incident) -> Vec<ChannelId> {
-        let facts = snapshot.facts(incident);
+    pub(super) fn channels_for_incident(&self, snapshot: &PagingSnapshot, incident: &Incident) -> Vec<ChannelId> {
+        let facts = snapshot.routing_facts(incident);
         let is_channel = incident.subject_kind == SubjectKind::Channel;
         if let Some(affected) = snapshot.affected.get(&incident.id).filter(|_| !is_channel) {
-            return self.of_platform(&facts, affected);
+            return self.channels_for_platform_incident(&facts, affected);
         }
-        let found = self.of(snapshot.own_channels(incident), &facts);
-        if is_channel { self.in_place_of(&incident.subject_id, found) } else { found }
+        let channels = self.resolve(snapshot.configured_channels(incident), &facts);
+        if is_channel { self.exclude_failing_channel(&incident.subject_id, channels) } else { channels }
     }
 
     /// Returns the channels for a monitor or SLO, given the channel names in its `notify` list.
-    pub fn of(&self, notify: &[String], facts: &Facts) -> Vec<ChannelId> {
-        match recipients(notify, self.present_routes(), facts) {
-            Recipients::Channels(names) => self.named(&names).collect(),
-            Recipients::Defaults => self.defaults().collect(),
+    pub fn resolve(&self, notify: &[String], facts: &IncidentAttributes) -> Vec<ChannelId> {
+        match select_recipients(notify, self.active_routes(), facts) {
+            Recipients::Channels(names) => self.channels_by_name(&names).collect(),
+            Recipients::Defaults => self.default_channels().collect(),
             Recipients::Nobody { .. } => Vec::new(),
         }
     }
 
     /// Removes a failing channel from `channels`, because it can't report its own failure. If none
     /// remain, returns every other channel.
-    fn in_place_of(&self, failing: &str, mut found: Vec<ChannelId>) -> Vec<ChannelId> {
-        let is_other = |id: &ChannelId| id.to_string() != failing;
-        found.retain(is_other);
-        match found.is_empty() {
+    fn exclude_failing_channel(&self, failing_id: &str, mut channels: Vec<ChannelId>) -> Vec<ChannelId> {
+        let is_other = |id: &ChannelId| id.to_string() != failing_id;
+        channels.retain(is_other);
+        match channels.is_empty() {
             true => self.channels.keys().filter(|id| is_other(id)).copied().collect(),
-            false => found,
+            false => channels,
         }
     }
 
@@ -76,40 +76,40 @@ impl RecipientResolver {
     /// These are the default channels, the channels of matching routes and the channels of monitors
     /// that have no data. If there are none, falls back to the channels of every monitor checked
     /// from that agent or region.
-    fn of_platform(&self, facts: &Facts, affected: &AffectedMonitors) -> Vec<ChannelId> {
-        let routes = matching(self.present_routes(), facts).into_iter();
+    fn channels_for_platform_incident(&self, facts: &IncidentAttributes, affected: &AffectedMonitors) -> Vec<ChannelId> {
+        let routes = matching_routes(self.active_routes(), facts).into_iter();
         let routed = routes.flat_map(|route| route.channels.iter());
-        let names: Vec<String> = routed.chain(&affected.notify).cloned().collect();
-        let found: BTreeSet<ChannelId> = self.named(&names).chain(self.defaults()).collect();
-        if !found.is_empty() {
-            return found.into_iter().collect();
+        let names: Vec<String> = routed.chain(&affected.channels).cloned().collect();
+        let channels: BTreeSet<ChannelId> = self.channels_by_name(&names).chain(self.default_channels()).collect();
+        if !channels.is_empty() {
+            return channels.into_iter().collect();
         }
-        let all: Vec<String> = affected.all_notify.iter().cloned().collect();
-        self.named(&all).collect()
+        let fallback_names: Vec<String> = affected.all_channels.iter().cloned().collect();
+        self.channels_by_name(&fallback_names).collect()
     }
 
-    pub(super) fn present_routes(&self) -> impl Iterator<Item = &Route> {
-        self.routes.iter().filter(|route| route.applies_since(self.at).is_some())
+    pub(super) fn active_routes(&self) -> impl Iterator<Item = &Route> {
+        self.routes.iter().filter(|route| route.active_since(self.evaluated_at).is_some())
     }
 
     pub(super) fn is_per_incident(&self, channel: ChannelId) -> bool {
         self.channels.get(&channel).is_some_and(|channel| channel.is_per_incident)
     }
 
-    pub(super) fn defaults(&self) -> impl Iterator<Item = ChannelId> + '_ {
+    pub(super) fn default_channels(&self) -> impl Iterator<Item = ChannelId> + '_ {
         self.channels.iter().filter(|(_, channel)| channel.is_default).map(|(id, _)| *id)
     }
 
-    pub(super) fn named<'a>(&'a self, names: &'a [String]) -> impl Iterator<Item = ChannelId> + 'a {
-        let known = self.channels.iter();
-        known.filter(|(_, channel)| names.contains(&channel.name)).map(|(id, _)| *id)
+    pub(super) fn channels_by_name<'a>(&'a self, names: &'a [String]) -> impl Iterator<Item = ChannelId> + 'a {
+        let channels = self.channels.iter();
+        channels.filter(|(_, channel)| names.contains(&channel.name)).map(|(id, _)| *id)
     }
 
     /// Explains why the incident has no channel to notify.
-    pub(super) fn nobody(snapshot: &PagingSnapshot, incident_id: IncidentId) -> &'static str {
+    pub(super) fn no_recipient_reason(snapshot: &PagingSnapshot, incident_id: IncidentId) -> &'static str {
         let incident = snapshot.incidents.get(&incident_id);
-        let only_routes = incident.is_some_and(|incident| incident.facts(None).quiet());
-        if only_routes { NO_ROUTE } else { NO_CHANNEL }
+        let requires_route = incident.is_some_and(|incident| incident.match_attributes(None).is_low_priority());
+        if requires_route { NO_ROUTE_REASON } else { NO_CHANNEL }
     }
 }
 
@@ -121,7 +121,7 @@ mod tests {
     use crate::severity::Severity;
     use crate::time::units::ts;
 
-    fn nobody(verdict: Verdict, scope: Scope) -> &'static str {
+    fn no_recipient_reason(verdict: Verdict, scope: Scope) -> &'static str {
         let id = IncidentId::from_u128(1);
         let incident = Incident {
             id,
@@ -152,19 +152,19 @@ mod tests {
             recovered_at: None,
         };
         let incidents = BTreeMap::from([(id, incident)]);
-        RecipientResolver::nobody(&PagingSnapshot { incidents, ..PagingSnapshot::default() }, id)
+        RecipientResolver::no_recipient_reason(&PagingSnapshot { incidents, ..PagingSnapshot::default() }, id)
     }
 
     #[test]
-    fn only_a_failure_below_the_quorum_needs_a_route() {
-        assert_eq!(nobody(Verdict::Up, Scope::Local), NO_ROUTE);
+    fn only_failure_below_quorum_requires_route() {
+        assert_eq!(no_recipient_reason(Verdict::Up, Scope::Local), NO_ROUTE_REASON);
         for (verdict, scope) in [
             (Verdict::Down, Scope::Global),
             (Verdict::Degraded, Scope::Regional),
             (Verdict::Unknown, Scope::Global),
             (Verdict::Unknown, Scope::Local),
         ] {
-            assert_eq!(nobody(verdict, scope), NO_CHANNEL, "{verdict} {scope}");
+            assert_eq!(no_recipient_reason(verdict, scope), NO_CHANNEL, "{verdict} {scope}");
         }
     }
 }

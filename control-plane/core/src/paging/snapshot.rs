@@ -1,18 +1,18 @@
 //! Builds the input to [`super::plan`] from stored state.
 
-use super::parents::UNSEEN_MS;
-use super::warnings::GATHERS;
+use super::parents::PARENT_WAIT_TIMEOUT;
+use super::warnings::WARNING_DELAY_REASON;
 use super::{
     AffectedMonitors, Candidate, Cause, CauseKind, Group, Input, Parent, ParentState, StoredGroup,
-    Traits, Waiting, network_of, shared,
+    GroupingAttributes, PendingIntent, network_prefix, shared_causes,
 };
-use crate::correlation::TOKEN_SERVER;
-use crate::correlation::confirmation::Last;
+use crate::correlation::TOKEN_SERVER_REASON;
+use crate::correlation::confirmation::LastConfirmation;
 use crate::correlation::{RegionState, Scope, TOO_FEW_REGIONS, Verdict};
 use crate::ids::{GroupId, IncidentId, MonitorId};
-use crate::incident::{Finding, Incident, Track, recheck_ms, severity};
+use crate::incident::{Finding, Incident, Track, recovery_window, severity};
 use crate::notification::NoticeKind;
-use crate::notification::route::Facts;
+use crate::notification::route::IncidentAttributes;
 use crate::notification::suppression::{Suppression, incident_suppression};
 use crate::objective::ObjectiveSpec;
 use crate::severity::Severity;
@@ -23,31 +23,31 @@ use std::sync::Arc;
 use std::time::Duration;
 
 /// Maximum time to wait for a heartbeat monitor's next run after its parent has recovered.
-const JOB_RECHECK_MS: TimeDelta = TimeDelta::from_mins(5);
+const MAX_HEARTBEAT_RECHECK: TimeDelta = TimeDelta::from_mins(5);
 
 /// How long an announced warning continues to delay new warnings with the same cause, so that they
 /// can be grouped.
-pub const RECENT_WARNING_MS: TimeDelta = TimeDelta::from_mins(15);
+pub const RECENT_WARNING_WINDOW: TimeDelta = TimeDelta::from_mins(15);
 /// Maximum time that a child waits for its parent's confirmation checks.
-const CONFIRMING_MS: TimeDelta = TimeDelta::from_mins(1);
+const PARENT_CONFIRMATION_TIMEOUT: TimeDelta = TimeDelta::from_mins(1);
 /// An outage shorter than this triggers no notification while its incident is still open.
-const BLIP_MS: TimeDelta = TimeDelta::from_secs(5);
+const MIN_NOTIFIABLE_OUTAGE: TimeDelta = TimeDelta::from_secs(5);
 /// Time allowed for the last region to recover, in addition to the time that its checks take.
-const LAST_REGION_MS: TimeDelta = TimeDelta::from_secs(30);
+const REGION_RECOVERY_GRACE: TimeDelta = TimeDelta::from_secs(30);
 /// Extra time allowed for a region's results to arrive, under load or after being offline.
-const LAG_MS: TimeDelta = TimeDelta::from_mins(5);
+const MAX_RESULT_LAG: TimeDelta = TimeDelta::from_mins(5);
 /// Failure reasons that imply a response from the target, and therefore a working network.
-const ANSWERS: [&str; 6] = ["status", "body", "header", "response", "assertion", "tls_expired"];
+const REASONS_WITH_RESPONSE: [&str; 6] = ["status", "body", "header", "response", "assertion", "tls_expired"];
 /// Maximum delay of an intent, slightly above the 10-minute limit on the group wait. An intent
 /// scheduled further ahead means that the clock was set back, so it becomes due immediately.
-pub const INTENT_WAIT_MS: TimeDelta = TimeDelta::from_mins(11);
+pub const MAX_INTENT_DELAY: TimeDelta = TimeDelta::from_mins(11);
 
 /// An organisation's outages and pending notifications, with the context needed to plan them.
 #[derive(Debug, Clone, Default)]
 pub struct PagingSnapshot {
     /// Incidents that have pending intents, are down, were recently degraded or lead an open group.
     pub incidents: BTreeMap<IncidentId, Incident>,
-    pub intents: Vec<WaitingIntent>,
+    pub intents: Vec<QueuedIntent>,
     /// The monitors that `incidents` refer to, keyed by monitor ID.
     pub monitors: BTreeMap<MonitorId, MonitorFacts>,
     /// The SLOs that `incidents` refer to, keyed by subject ID.
@@ -57,15 +57,15 @@ pub struct PagingSnapshot {
     /// Open groups, each with its number of unresolved members.
     pub groups: BTreeMap<GroupId, (StoredGroup, u32)>,
     /// Delivery status of the parents' alerts, keyed by incident ID.
-    pub receptions: BTreeMap<IncidentId, Reception>,
+    pub delivery_statuses: BTreeMap<IncidentId, AlertDeliveryStatus>,
     pub suppressions: Vec<Suppression>,
     /// Resolved incidents that were suppressed for their entire duration.
-    pub covered: BTreeSet<IncidentId>,
+    pub fully_suppressed: BTreeSet<IncidentId>,
     /// When each region last reported any target as healthy, keyed by region name. Loaded only if a
     /// single-region monitor is down.
-    pub regions_healthy: BTreeMap<String, Timestamp>,
+    pub region_last_healthy_at: BTreeMap<String, Timestamp>,
     /// Names of the regions that have an incident because they are offline.
-    pub silent_regions: BTreeSet<String>,
+    pub offline_regions: BTreeSet<String>,
     /// The monitors affected by each offline agent or region, keyed by incident ID.
     pub affected: BTreeMap<IncidentId, AffectedMonitors>,
     /// When an upgrade enabled notifications for monitors that are degraded or have no data.
@@ -74,7 +74,7 @@ pub struct PagingSnapshot {
 
 /// The delivery status of an alert, ordered from worst to best.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
-pub enum Reception {
+pub enum AlertDeliveryStatus {
     /// The alert's messages became dead letters or were discarded.
     Failed,
     Pending,
@@ -84,9 +84,9 @@ pub enum Reception {
 
 /// A pending notification intent and the incident that it belongs to.
 #[derive(Debug, Clone, PartialEq, Eq)]
-pub struct WaitingIntent {
+pub struct QueuedIntent {
     pub incident_id: IncidentId,
-    pub waiting: Waiting,
+    pub pending: PendingIntent,
     /// The reason that the intent was most recently postponed.
     pub suppression_reason: Option<String>,
 }
@@ -101,8 +101,8 @@ pub struct MonitorFacts {
     /// When the monitor was last edited. An edit resets its check counters.
     pub revised_at: Option<Timestamp>,
     /// Whether failures are intermittent, in which case an apparent recovery may be a coincidence.
-    pub is_in_doubt: bool,
-    /// See [`Candidate::failed_at`].
+    pub is_intermittent: bool,
+    /// See [`Candidate::quorum_failed_at`].
     pub failed_at: Option<Timestamp>,
     /// The IP addresses at which the target was last reached.
     pub addresses: BTreeSet<String>,
@@ -114,11 +114,11 @@ pub struct MonitorFacts {
 
 /// A monitor's most recent outage that reached the quorum.
 #[derive(Debug, Clone, Copy, Default, PartialEq, Eq)]
-pub struct LastDown {
+pub struct LastOutage {
     /// Whether the incident is open and a quorum of regions still reports the monitor as down.
-    pub pages_now: bool,
+    pub is_ongoing: bool,
     /// When the incident was resolved, or `None` while it is open, even if below the quorum.
-    pub over_at: Option<Timestamp>,
+    pub resolved_at: Option<Timestamp>,
 }
 
 /// The stored state of a monitor that other monitors depend on.
@@ -126,10 +126,10 @@ pub struct LastDown {
 pub struct ParentFacts {
     pub verdict: Verdict,
     pub since: Timestamp,
-    pub confirmation: Option<Last>,
-    pub down: Option<LastDown>,
+    pub confirmation: Option<LastConfirmation>,
+    pub last_outage: Option<LastOutage>,
     /// When a region last reported the monitor as healthy.
-    pub seen_at: Option<Timestamp>,
+    pub last_healthy_at: Option<Timestamp>,
 }
 
 impl ParentFacts {
@@ -137,26 +137,26 @@ impl ParentFacts {
     pub fn state(&self) -> ParentState {
         match (
             self.verdict,
-            self.down,
+            self.last_outage,
             self.confirmation.filter(|confirmation| confirmation.active),
         ) {
             (Verdict::Down, ..) => ParentState::Down,
             // The results went stale during an outage, and no region has reported a recovery since.
-            (Verdict::Unknown, Some(down), _) if down.pages_now => {
-                ParentState::Lost { since: self.since }
+            (Verdict::Unknown, Some(outage), _) if outage.is_ongoing => {
+                ParentState::StaleWhileDown { since: self.since }
             }
             (Verdict::Unknown, ..) => ParentState::Unknown,
             (_, _, Some(confirmation)) => ParentState::Confirming {
-                until: confirmation.asked_at.saturating_add(CONFIRMING_MS),
+                until: confirmation.requested_at.saturating_add(PARENT_CONFIRMATION_TIMEOUT),
             },
             // If the incident is still open below the quorum, treat the verdict change as the
             // recovery time.
-            (_, Some(down), None) => ParentState::Well {
-                since: down.over_at.unwrap_or(self.since),
-                seen_at: self.seen_at,
+            (_, Some(outage), None) => ParentState::Healthy {
+                since: outage.resolved_at.unwrap_or(self.since),
+                last_healthy_at: self.last_healthy_at,
             },
             (_, None, None) => {
-                ParentState::Well { since: Timestamp::UNIX_EPOCH, seen_at: self.seen_at }
+                ParentState::Healthy { since: Timestamp::UNIX_EPOCH, last_healthy_at: self.last_healthy_at }
             }
         }
     }
@@ -164,30 +164,30 @@ impl ParentFacts {
 
 impl PagingSnapshot {
     /// Builds the planner's input, leaving [`Input::population`] empty.
-    pub fn input(&self, now: Timestamp) -> Input {
-        let mut waiting: BTreeMap<IncidentId, Vec<Waiting>> = BTreeMap::new();
+    pub fn planner_input(&self, now: Timestamp) -> Input {
+        let mut intents_by_incident: BTreeMap<IncidentId, Vec<PendingIntent>> = BTreeMap::new();
         for intent in &self.intents {
-            let Waiting { due_at, .. } = intent.waiting;
-            let due_at = if due_at - now > INTENT_WAIT_MS { now } else { due_at };
-            let of_incident = waiting.entry(intent.incident_id).or_default();
-            of_incident.push(Waiting { due_at, ..intent.waiting });
+            let PendingIntent { due_at, .. } = intent.pending;
+            let due_at = if due_at - now > MAX_INTENT_DELAY { now } else { due_at };
+            let incident_intents = intents_by_incident.entry(intent.incident_id).or_default();
+            incident_intents.push(PendingIntent { due_at, ..intent.pending });
         }
 
-        let collected =
-            (self.intents.iter()).filter(|it| it.suppression_reason.as_deref() == Some(GATHERS));
-        let collected: BTreeSet<IncidentId> = collected.map(|it| it.incident_id).collect();
-        let has_waiting = waiting.keys().any(|id| self.incidents.contains_key(id));
+        let delayed_for_grouping =
+            (self.intents.iter()).filter(|intent| intent.suppression_reason.as_deref() == Some(WARNING_DELAY_REASON));
+        let delayed_for_grouping: BTreeSet<IncidentId> = delayed_for_grouping.map(|intent| intent.incident_id).collect();
+        let has_pending_intents = intents_by_incident.keys().any(|id| self.incidents.contains_key(id));
 
         let mut candidates = Vec::new();
         for incident in self.incidents.values() {
-            let mut waiting = waiting.remove(&incident.id).unwrap_or_default();
-            waiting.sort_by_key(|waiting| waiting.event_number);
+            let mut intents = intents_by_incident.remove(&incident.id).unwrap_or_default();
+            intents.sort_by_key(|intent| intent.event_number);
             let is_down = incident.resolved_at.is_none() && incident.verdict == Verdict::Down;
-            if is_down || !waiting.is_empty() || is_recent_warning(incident, now) {
-                let is_collected = collected.contains(&incident.id);
+            if is_down || !intents.is_empty() || is_recent_warning(incident, now) {
+                let was_delayed = delayed_for_grouping.contains(&incident.id);
                 candidates.push(Candidate {
-                    is_collected,
-                    ..self.candidate(incident, waiting, has_waiting, now)
+                    has_waited_for_group: was_delayed,
+                    ..self.build_candidate(incident, intents, has_pending_intents, now)
                 });
             }
         }
@@ -195,8 +195,8 @@ impl PagingSnapshot {
         let groups = self.groups.values().map(|(group, unresolved)| {
             let lead = self.incidents.get(&group.lead_incident_id);
             Group {
-                severity: lead.map(|lead| self.severity(lead, !group.quiet)),
-                ..group.known(*unresolved)
+                severity: lead.map(|lead| self.notification_severity(lead, !group.quiet)),
+                ..group.to_planner_group(*unresolved)
             }
         });
         Input { candidates, groups: groups.collect(), ..Input::default() }
@@ -208,20 +208,20 @@ impl PagingSnapshot {
     }
 
     /// Returns the incident attributes that routes and suppressions are matched against.
-    pub(super) fn facts(&self, incident: &Incident) -> Facts {
-        let of_objective = || self.objectives.get(&incident.subject_id).map(|it| &it.labels);
-        incident.facts(self.monitor(incident).map(|it| &it.spec.labels).or_else(of_objective))
+    pub(super) fn routing_facts(&self, incident: &Incident) -> IncidentAttributes {
+        let objective_labels = || self.objectives.get(&incident.subject_id).map(|objective| &objective.labels);
+        incident.match_attributes(self.monitor(incident).map(|monitor| &monitor.spec.labels).or_else(objective_labels))
     }
 
     /// Returns the channel names configured on the incident's monitor or SLO.
-    pub(super) fn own_channels(&self, incident: &Incident) -> &[String] {
-        let of_objective = || self.objectives.get(&incident.subject_id).map(|it| &*it.notify);
-        self.monitor(incident).map(|it| &*it.spec.notify).or_else(of_objective).unwrap_or_default()
+    pub(super) fn configured_channels(&self, incident: &Incident) -> &[String] {
+        let objective_channels = || self.objectives.get(&incident.subject_id).map(|objective| &*objective.notify);
+        self.monitor(incident).map(|monitor| &*monitor.spec.notify).or_else(objective_channels).unwrap_or_default()
     }
 
     /// Returns the severity to use in notifications. An outage keeps its severity as it narrows in
     /// scope.
-    pub(super) fn severity(&self, incident: &Incident, is_outage: bool) -> Severity {
+    pub(super) fn notification_severity(&self, incident: &Incident, is_outage: bool) -> Severity {
         match self.monitor(incident) {
             Some(monitor) if is_outage => {
                 severity(Verdict::Down, Scope::Global, &monitor.spec.labels)
@@ -230,11 +230,11 @@ impl PagingSnapshot {
         }
     }
 
-    fn candidate(
+    fn build_candidate(
         &self,
         incident: &Incident,
-        waiting: Vec<Waiting>,
-        has_waiting: bool,
+        intents: Vec<PendingIntent>,
+        has_pending_intents: bool,
         now: Timestamp,
     ) -> Candidate {
         let monitor = self.monitor(incident);
@@ -243,8 +243,8 @@ impl PagingSnapshot {
             name: name.clone(),
             state: self.parents.get(name).map_or(ParentState::Unknown, ParentFacts::state),
         });
-        let facts = self.facts(incident);
-        let is_outage = incident.paged || waiting.iter().any(|waiting| !waiting.quiet);
+        let facts = self.routing_facts(incident);
+        let is_outage = incident.paged || intents.iter().any(|intent| !intent.is_low_priority);
         let notify_after = spec.map(|spec| spec.policy.notify_after_ms());
 
         // Match suppressions at the time of the failure, so that a silence starting after an outage
@@ -255,11 +255,11 @@ impl PagingSnapshot {
         let ids = [incident.id, group.map_or(incident.id, |group| group.lead_incident_id)];
 
         Candidate {
-            severity: Some(self.severity(incident, is_outage)),
+            severity: Some(self.notification_severity(incident, is_outage)),
             notify_at: notify_after
                 .map(TimeDelta::from_millis)
-                .filter(|ms| ms.is_positive() && incident.track != Track::Certificate)
-                .map(|ms| incident.started_at.saturating_add(ms)),
+                .filter(|delay| delay.is_positive() && incident.track != Track::Certificate)
+                .map(|delay| incident.started_at.saturating_add(delay)),
             ended_at: incident.ended_at(),
             incident_id: incident.id,
             subject: incident.subject_kind,
@@ -269,51 +269,51 @@ impl PagingSnapshot {
             started_at: incident.started_at,
             resolved: incident.resolved_at.is_some(),
             paged: incident.paged,
-            is_unheard: self.is_unheard(incident, now),
-            failed_at: monitor.and_then(|monitor| last_failed_at(monitor, incident)),
+            is_undelivered: self.is_alert_undelivered(incident, now),
+            quorum_failed_at: monitor.and_then(|monitor| last_failed_at(monitor, incident)),
             group: incident.group_id.filter(|id| self.groups.contains_key(id)),
-            waiting,
-            traits: monitor
-                .filter(|_| has_waiting)
-                .map(|monitor| traits(monitor, incident))
+            pending: intents,
+            attributes: monitor
+                .filter(|_| has_pending_intents)
+                .map(|monitor| grouping_traits(monitor, incident))
                 .unwrap_or_default(),
             parents: parents.collect(),
-            interval_ms: spec.map_or(TimeDelta::ZERO, |spec| ms(spec.interval.0)),
-            recheck_ms: spec.map_or(TimeDelta::ZERO, |spec| match spec.kind {
-                Kind::Heartbeat => recheck_ms(spec).min(JOB_RECHECK_MS),
-                _ => recheck_ms(spec),
+            interval: spec.map_or(TimeDelta::ZERO, |spec| saturating_millis(spec.interval.0)),
+            recovery_window: spec.map_or(TimeDelta::ZERO, |spec| match spec.kind {
+                Kind::Heartbeat => recovery_window(spec).min(MAX_HEARTBEAT_RECHECK),
+                _ => recovery_window(spec),
             }),
             suppression: incident_suppression(&self.suppressions, &facts, &ids, failed_at),
-            others_healthy_at: self.others_healthy_at(incident),
-            notified_by_region: self.is_notified_by_region(incident),
-            found_late: incident.resolved_at == Some(incident.opened_at),
-            recovers: monitor.is_some_and(|monitor| recovers(monitor, incident, now)),
-            is_collected: false,
-            was_covered: self.covered.contains(&incident.id),
-            before_upgrade: self.upgraded_at.is_some_and(|at| incident.started_at < at)
+            others_healthy_at: self.sole_region_healthy_at(incident),
+            notified_by_region: self.is_covered_by_region_alert(incident),
+            detected_late: incident.resolved_at == Some(incident.opened_at),
+            is_recovering: monitor.is_some_and(|monitor| is_recovering(monitor, incident, now)),
+            has_waited_for_group: false,
+            was_fully_suppressed: self.fully_suppressed.contains(&incident.id),
+            predates_upgrade: self.upgraded_at.is_some_and(|at| incident.started_at < at)
                 && incident.monitor_id().is_some()
                 && matches!(
-                    Finding::stored(incident.verdict, incident.scope),
+                    Finding::from_stored(incident.verdict, incident.scope),
                     Finding::Degraded | Finding::NoData
                 ),
         }
     }
 
-    fn is_unheard(&self, incident: &Incident, now: Timestamp) -> bool {
+    fn is_alert_undelivered(&self, incident: &Incident, now: Timestamp) -> bool {
         let Some(announcement) = incident.announcement.filter(|_| incident.paged) else {
             return false;
         };
-        match self.receptions.get(&incident.id) {
-            Some(Reception::Accepted) | None => false,
-            Some(Reception::Pending) => (now - announcement.at).abs() >= UNSEEN_MS,
-            Some(Reception::Failed) => true,
+        match self.delivery_statuses.get(&incident.id) {
+            Some(AlertDeliveryStatus::Accepted) | None => false,
+            Some(AlertDeliveryStatus::Pending) => (now - announcement.at).abs() >= PARENT_WAIT_TIMEOUT,
+            Some(AlertDeliveryStatus::Failed) => true,
         }
     }
 
-    fn others_healthy_at(&self, incident: &Incident) -> Option<Timestamp> {
+    fn sole_region_healthy_at(&self, incident: &Incident) -> Option<Timestamp> {
         match incident.regions.as_slice() {
-            [only] if incident.monitor_id().is_some() => {
-                self.regions_healthy.get(&only.region).copied()
+            [sole_region] if incident.monitor_id().is_some() => {
+                self.region_last_healthy_at.get(&sole_region.region).copied()
             }
             _ => None,
         }
@@ -321,12 +321,12 @@ impl PagingSnapshot {
 
     /// Returns `true` if the monitor has no data only because regions are offline, which is
     /// reported by the regions' own incidents.
-    fn is_notified_by_region(&self, incident: &Incident) -> bool {
+    fn is_covered_by_region_alert(&self, incident: &Incident) -> bool {
         let mut without_data = incident.regions.iter().filter(|region| region.state == "unknown");
         incident.monitor_id().is_some()
-            && Finding::stored(incident.verdict, incident.scope) == Finding::NoData
+            && Finding::from_stored(incident.verdict, incident.scope) == Finding::NoData
             && incident.cause.as_deref() != Some(TOO_FEW_REGIONS)
-            && without_data.all(|region| self.silent_regions.contains(&region.region))
+            && without_data.all(|region| self.offline_regions.contains(&region.region))
     }
 }
 
@@ -334,12 +334,12 @@ impl PagingSnapshot {
 pub fn is_recent_warning(incident: &Incident, now: Timestamp) -> bool {
     (incident.verdict, incident.track, incident.resolved_at)
         == (Verdict::Degraded, Track::Verdict, None)
-        && incident.started_at > now - RECENT_WARNING_MS
+        && incident.started_at > now - RECENT_WARNING_WINDOW
 }
 
 /// Returns `true` if the incident's cause involves TLS, so the target's certificate should be
 /// looked up.
-pub fn is_about_certificate(incident: &Incident) -> bool {
+pub fn is_certificate_related(incident: &Incident) -> bool {
     let cause = incident.cause.as_deref().unwrap_or_default();
     cause.starts_with("tls_") || cause.starts_with("certificate")
 }
@@ -349,44 +349,44 @@ pub fn is_about_certificate(incident: &Incident) -> bool {
 fn last_failed_at(monitor: &MonitorFacts, incident: &Incident) -> Option<Timestamp> {
     match incident.ended_at() {
         _ if incident.verdict != Verdict::Down || monitor.spec.kind == Kind::Heartbeat => None,
-        Some(ended_at) => Some(ended_at - recheck_ms(&monitor.spec)),
+        Some(ended_at) => Some(ended_at - recovery_window(&monitor.spec)),
         None => monitor.failed_at,
     }
 }
 
-fn recovers(monitor: &MonitorFacts, incident: &Incident, now: Timestamp) -> bool {
+fn is_recovering(monitor: &MonitorFacts, incident: &Incident, now: Timestamp) -> bool {
     // Allow no time for late results if the incident is flapping, because it isn't being kept open
     // by a slow region.
-    let longest = LAST_REGION_MS + if incident.flaps { TimeDelta::ZERO } else { LAG_MS };
-    let is_within = |at: Timestamp, ms: TimeDelta| {
-        (TimeDelta::ZERO..recheck_ms(&monitor.spec) + ms).contains(&(now - at))
+    let max_grace = REGION_RECOVERY_GRACE + if incident.flaps { TimeDelta::ZERO } else { MAX_RESULT_LAG };
+    let is_within = |at: Timestamp, grace: TimeDelta| {
+        (TimeDelta::ZERO..recovery_window(&monitor.spec) + grace).contains(&(now - at))
     };
-    monitor.is_in_doubt
+    monitor.is_intermittent
         // After an edit, the outage's duration is only known from the verdict history.
-        || monitor.revised_at.is_some_and(|at| is_within(at, LAST_REGION_MS))
+        || monitor.revised_at.is_some_and(|at| is_within(at, REGION_RECOVERY_GRACE))
         || monitor.recovered_at.is_some_and(|at| {
-            at - incident.started_at >= BLIP_MS && is_within(at, longest)
+            at - incident.started_at >= MIN_NOTIFIABLE_OUTAGE && is_within(at, max_grace)
         })
 }
 
-fn traits(monitor: &MonitorFacts, incident: &Incident) -> Traits {
+fn grouping_traits(monitor: &MonitorFacts, incident: &Incident) -> GroupingAttributes {
     // Heartbeat monitors have nothing to group by: they run in no region, and their target is only
     // a description.
     if monitor.spec.kind == Kind::Heartbeat {
-        return Traits::default();
+        return GroupingAttributes::default();
     }
     if incident.track == Track::Certificate {
-        return Traits { certificate: monitor.certificate.clone(), ..Traits::default() };
+        return GroupingAttributes { certificate: monitor.certificate.clone(), ..GroupingAttributes::default() };
     }
-    if incident.cause.as_deref() == Some(TOKEN_SERVER) {
-        return Traits { token_server: monitor.spec.token_server(), ..Traits::default() };
+    if incident.cause.as_deref() == Some(TOKEN_SERVER_REASON) {
+        return GroupingAttributes { token_server: monitor.spec.token_server(), ..GroupingAttributes::default() };
     }
-    Traits {
+    GroupingAttributes {
         token_server: None,
         host: Some(monitor.spec.connection_host().to_lowercase()),
         addresses: monitor.addresses.clone(),
-        networks: monitor.addresses.iter().filter_map(|address| network_of(address)).collect(),
-        certificate: monitor.certificate.clone().filter(|_| is_about_certificate(incident)),
+        networks: monitor.addresses.iter().filter_map(|address| network_prefix(address)).collect(),
+        certificate: monitor.certificate.clone().filter(|_| is_certificate_related(incident)),
         regions: failing_regions(incident),
     }
 }
@@ -397,26 +397,26 @@ fn traits(monitor: &MonitorFacts, incident: &Incident) -> Traits {
 /// With a single region, a target failure can't be distinguished from a failure of the region's
 /// network, unless the target responded.
 fn failing_regions(incident: &Incident) -> BTreeSet<String> {
-    let has_answered = incident.cause.as_deref().is_some_and(|it| ANSWERS.contains(&it));
-    if incident.scope == Scope::Global && (incident.regions.len() > 1 || has_answered) {
+    let has_responded = incident.cause.as_deref().is_some_and(|cause| REASONS_WITH_RESPONSE.contains(&cause));
+    if incident.scope == Scope::Global && (incident.regions.len() > 1 || has_responded) {
         return BTreeSet::new();
     }
-    let down = RegionState::Down.as_str();
-    let down = incident.regions.iter().filter(|region| region.state == down);
-    down.map(|region| region.region.clone()).collect()
+    let down_state = RegionState::Down.as_str();
+    let down_regions = incident.regions.iter().filter(|region| region.state == down_state);
+    down_regions.map(|region| region.region.clone()).collect()
 }
 
-fn ms(span: Duration) -> TimeDelta {
-    TimeDelta::from_std(span)
+fn saturating_millis(duration: Duration) -> TimeDelta {
+    TimeDelta::from_std(duration)
 }
 
 /// Data on all of an organisation's monitors, used to count how many share a cause.
 #[derive(Debug, Clone, Default)]
-pub struct Neighbours {
+pub struct MonitorPopulation {
     /// The number of monitors that each entry represents, if the data is a sample.
-    pub weight: Option<u32>,
+    pub sample_weight: Option<u32>,
     /// When each monitor was last seen healthy.
-    pub healthy: BTreeMap<MonitorId, Timestamp>,
+    pub last_healthy_at: BTreeMap<MonitorId, Timestamp>,
     /// The IP addresses at which each monitor's target was last reached.
     pub addresses: BTreeMap<MonitorId, BTreeSet<String>>,
     /// The regions that check each monitor.
@@ -427,9 +427,9 @@ pub struct Neighbours {
 /// start time.
 pub fn causes_to_count(input: &Input) -> BTreeMap<Cause, (u32, Timestamp)> {
     // Skip the counting unless an incident is opening, because nothing else can form a group.
-    let mut waiting = input.candidates.iter().flat_map(|one| &one.waiting);
-    if waiting.any(|one| one.kind == NoticeKind::Opened) {
-        shared(&input.candidates)
+    let mut intents = input.candidates.iter().flat_map(|candidate| &candidate.pending);
+    if intents.any(|intent| intent.kind == NoticeKind::Opened) {
+        shared_causes(&input.candidates)
     } else {
         BTreeMap::new()
     }
@@ -440,36 +440,36 @@ pub fn causes_to_count(input: &Input) -> BTreeMap<Cause, (u32, Timestamp)> {
 ///
 /// Monitors that haven't been checked since then are excluded. In the first seconds of an outage,
 /// that is nearly every monitor.
-pub fn population(
-    wanted: &BTreeMap<Cause, (u32, Timestamp)>,
-    neighbours: &Neighbours,
+pub fn count_population(
+    causes: &BTreeMap<Cause, (u32, Timestamp)>,
+    monitors: &MonitorPopulation,
     failing: &BTreeSet<MonitorId>,
 ) -> BTreeMap<Cause, u32> {
     let mut counts: BTreeMap<Cause, u32> =
-        wanted.iter().map(|(cause, (count, _))| (cause.clone(), *count)).collect();
-    let mut count = |cause: &Cause, monitor: &MonitorId| {
-        let Some((_, began)) = wanted.get(cause) else { return };
-        let healthy = neighbours.healthy.get(monitor).filter(|_| !failing.contains(monitor));
-        if healthy.is_some_and(|at| at >= began) {
-            *counts.entry(cause.clone()).or_default() += neighbours.weight.unwrap_or(1);
+        causes.iter().map(|(cause, (count, _))| (cause.clone(), *count)).collect();
+    let mut count_if_healthy = |cause: &Cause, monitor: &MonitorId| {
+        let Some((_, started_at)) = causes.get(cause) else { return };
+        let healthy_at = monitors.last_healthy_at.get(monitor).filter(|_| !failing.contains(monitor));
+        if healthy_at.is_some_and(|at| at >= started_at) {
+            *counts.entry(cause.clone()).or_default() += monitors.sample_weight.unwrap_or(1);
         }
     };
 
-    for (monitor, addresses) in &neighbours.addresses {
+    for (monitor, addresses) in &monitors.addresses {
         let networks: BTreeSet<String> =
-            addresses.iter().filter_map(|address| network_of(address)).collect();
-        let of = |kind| move |value: &String| Cause::new(kind, value.clone());
-        let addresses = addresses.iter().map(of(CauseKind::Address));
-        for cause in addresses.chain(networks.iter().map(of(CauseKind::Network))) {
-            count(&cause, monitor);
+            addresses.iter().filter_map(|address| network_prefix(address)).collect();
+        let to_cause = |kind| move |value: &String| Cause::new(kind, value.clone());
+        let addresses = addresses.iter().map(to_cause(CauseKind::Address));
+        for cause in addresses.chain(networks.iter().map(to_cause(CauseKind::Network))) {
+            count_if_healthy(&cause, monitor);
         }
     }
 
-    let regional = wanted.keys().filter(|cause| cause.kind == CauseKind::Region);
-    for cause in regional {
-        for (monitor, regions) in &neighbours.regions {
+    let region_causes = causes.keys().filter(|cause| cause.kind == CauseKind::Region);
+    for cause in region_causes {
+        for (monitor, regions) in &monitors.regions {
             if cause.value.split(", ").all(|region| regions.contains(region)) {
-                count(cause, monitor);
+                count_if_healthy(cause, monitor);
             }
         }
     }

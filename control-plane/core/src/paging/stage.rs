@@ -1,8 +1,8 @@
 //! Determines the next notification step for a single incident.
 
 use super::cause::has_parent_as_cause;
-use super::parents::Graph;
-use super::{Candidate, RECHECK_MS, SuppressionReason, Waiting};
+use super::parents::DependencyGraph;
+use super::{Candidate, RECHECK_INTERVAL, SuppressionReason, PendingIntent};
 use crate::correlation::Verdict;
 use crate::notification::NoticeKind;
 use crate::notification::suppression::SuppressionKind;
@@ -10,241 +10,241 @@ use crate::subject::SubjectKind;
 use crate::time::{TimeDelta, Timestamp};
 
 /// Maximum time that a notification waits for a monitor's only region to check another target.
-const REGION_UNSEEN_MS: TimeDelta = TimeDelta::from_secs(30);
+const REGION_CHECK_TIMEOUT: TimeDelta = TimeDelta::from_secs(30);
 
 /// Explanation recorded when an outage notification is dropped because the quorum was lost.
-pub const QUORUM_ENDED: &str = "it fell below its quorum before the notification was due";
+pub const QUORUM_LOST_REASON: &str = "it fell below its quorum before the notification was due";
 
-const SUPPRESSED: &str = "it was over while the notification was suppressed";
+const RESOLVED_WHILE_SUPPRESSED_REASON: &str = "it was over while the notification was suppressed";
 
 /// The next notification step for an incident.
 #[derive(Debug, Clone, PartialEq, Eq)]
-pub(super) enum Stage<'a> {
+pub(super) enum NotificationStep<'a> {
     /// No notification is due.
-    Rests,
+    Idle,
     /// The outage isn't suppressed, but its announcement isn't due yet or is waiting for another
     /// check from the monitor's only region.
-    OpensSoon,
+    OutagePending,
     /// The warning isn't due yet, but may be announced early in another warning's group.
-    WarnsSoon,
+    WarningPending,
     /// Announce the incident, together with its resolution if it is already `resolved`.
-    Opens {
-        event: i64,
-        quiet: bool,
-        over: bool,
+    Announce {
+        event_number: i64,
+        low_priority: bool,
+        resolved: bool,
     },
-    Widens {
-        event: i64,
-        quiet: bool,
+    Escalate {
+        event_number: i64,
+        low_priority: bool,
     },
-    Ends {
-        event: i64,
-        quiet: bool,
+    Resolve {
+        event_number: i64,
+        low_priority: bool,
     },
     /// No notification is needed.
-    Done {
-        why: &'static str,
+    Discard {
+        explanation: &'static str,
     },
     /// The failure dropped below the quorum, so only low-priority notifications may follow.
-    Shrank,
+    BelowQuorum,
     /// The notification is delayed. `down_parent` is set if the cause is a parent monitor that is
     /// down.
     Suppressed {
         until: Timestamp,
         reason: SuppressionReason,
-        why: String,
-        down: Option<&'a str>,
+        explanation: String,
+        down_parent: Option<&'a str>,
     },
 }
 
 /// Returns the next notification step for `candidate` at `now`.
-pub(super) fn stage<'a>(candidate: &'a Candidate, graph: &Graph<'a>, now: Timestamp) -> Stage<'a> {
-    let find = |kind, quiet| {
-        let mut all = candidate.waiting.iter();
-        all.find(|waiting: &&Waiting| waiting.kind == kind && waiting.quiet == quiet)
+pub(super) fn next_step<'a>(candidate: &'a Candidate, graph: &DependencyGraph<'a>, now: Timestamp) -> NotificationStep<'a> {
+    let find_intent = |kind, low_priority| {
+        let mut intents = candidate.pending.iter();
+        intents.find(|intent: &&PendingIntent| intent.kind == kind && intent.is_low_priority == low_priority)
     };
 
     // Wait for the verdict history, which is needed to tell whether a suppression covered the whole
     // outage.
-    if end_waits(candidate, now) {
-        return Stage::Rests;
+    if is_resolution_pending(candidate, now) {
+        return NotificationStep::Idle;
     }
 
-    let ended = end_of(candidate);
-    if let Some(opening) = find(NoticeKind::Opened, false) {
-        return opens(candidate, *opening, ended, graph, now);
+    let resolution = resolution_intent(candidate);
+    if let Some(opening) = find_intent(NoticeKind::Opened, false) {
+        return step_for_new_outage(candidate, *opening, resolution, graph, now);
     }
-    if let Some(ended) = ended {
-        return match find(NoticeKind::Opened, true) {
-            Some(_) => Stage::Done { why: "it was over before the notification was due" },
-            None => Stage::Ends { event: ended.event_number, quiet: ended.quiet },
+    if let Some(resolution) = resolution {
+        return match find_intent(NoticeKind::Opened, true) {
+            Some(_) => NotificationStep::Discard { explanation: "it was over before the notification was due" },
+            None => NotificationStep::Resolve { event_number: resolution.event_number, low_priority: resolution.is_low_priority },
         };
     }
 
-    if let Some(widened) = find(NoticeKind::Widened, false) {
-        return match by_suppression(candidate, now) {
-            _ if widened.due_at > now => Stage::Rests,
-            _ if candidate.verdict == Verdict::Unknown => not_fresh(now),
-            _ if candidate.verdict != Verdict::Down => Stage::Shrank,
-            Some(stage) => stage,
-            None => Stage::Widens { event: widened.event_number, quiet: false },
+    if let Some(escalation) = find_intent(NoticeKind::Widened, false) {
+        return match delay_for_suppression(candidate, now) {
+            _ if escalation.due_at > now => NotificationStep::Idle,
+            _ if candidate.verdict == Verdict::Unknown => delay_for_stale_results(now),
+            _ if candidate.verdict != Verdict::Down => NotificationStep::BelowQuorum,
+            Some(step) => step,
+            None => NotificationStep::Escalate { event_number: escalation.event_number, low_priority: false },
         };
     }
 
-    if let Some(opening) = find(NoticeKind::Opened, true) {
-        return match quietly(candidate, *opening, graph, now) {
-            stage if opening.due_at <= now => stage,
-            Stage::Opens { .. }
-                if candidate.is_degraded() || candidate.traits.token_server.is_some() =>
+    if let Some(opening) = find_intent(NoticeKind::Opened, true) {
+        return match step_for_new_warning(candidate, *opening, graph, now) {
+            step if opening.due_at <= now => step,
+            NotificationStep::Announce { .. }
+                if candidate.is_degraded() || candidate.attributes.token_server.is_some() =>
             {
-                Stage::WarnsSoon
+                NotificationStep::WarningPending
             }
-            _ => Stage::Rests,
+            _ => NotificationStep::Idle,
         };
     }
 
     // Certificate incidents and subjects other than monitors can escalate without a quorum.
-    match find(NoticeKind::Widened, true).filter(|widened| widened.due_at <= now) {
-        Some(widened) => by_suppression(candidate, now)
-            .unwrap_or(Stage::Widens { event: widened.event_number, quiet: true }),
-        None => Stage::Rests,
+    match find_intent(NoticeKind::Widened, true).filter(|escalation| escalation.due_at <= now) {
+        Some(escalation) => delay_for_suppression(candidate, now)
+            .unwrap_or(NotificationStep::Escalate { event_number: escalation.event_number, low_priority: true }),
+        None => NotificationStep::Idle,
     }
 }
 
 /// Returns `true` if the candidate has a resolution intent that isn't due yet, usually because it
 /// is waiting for the verdict history.
-pub(super) fn end_waits(candidate: &Candidate, now: Timestamp) -> bool {
-    end_of(candidate).is_some_and(|end| end.due_at > now)
+pub(super) fn is_resolution_pending(candidate: &Candidate, now: Timestamp) -> bool {
+    resolution_intent(candidate).is_some_and(|resolution| resolution.due_at > now)
 }
 
-fn end_of(candidate: &Candidate) -> Option<&Waiting> {
-    candidate.waiting.iter().rfind(|waiting| waiting.kind == NoticeKind::Resolved)
+fn resolution_intent(candidate: &Candidate) -> Option<&PendingIntent> {
+    candidate.pending.iter().rfind(|intent| intent.kind == NoticeKind::Resolved)
 }
 
-fn opens<'a>(
+fn step_for_new_outage<'a>(
     candidate: &'a Candidate,
-    opening: Waiting,
-    ended: Option<&Waiting>,
-    graph: &Graph<'a>,
+    opening: PendingIntent,
+    resolution: Option<&PendingIntent>,
+    graph: &DependencyGraph<'a>,
     now: Timestamp,
-) -> Stage<'a> {
-    let due = opening.due_at <= now;
-    let over = ended.is_some() || candidate.resolved;
-    let suppressed_stage =
-        || by_parent(candidate, graph, now).or_else(|| by_suppression(candidate, now));
+) -> NotificationStep<'a> {
+    let is_due = opening.due_at <= now;
+    let is_resolved = resolution.is_some() || candidate.resolved;
+    let find_suppression =
+        || delay_for_parent(candidate, graph, now).or_else(|| delay_for_suppression(candidate, now));
 
-    if over {
-        if candidate.was_covered {
-            return Stage::Done { why: SUPPRESSED };
+    if is_resolved {
+        if candidate.was_fully_suppressed {
+            return NotificationStep::Discard { explanation: RESOLVED_WHILE_SUPPRESSED_REASON };
         }
         if candidate.notify_at.is_some_and(|at| candidate.ended_at.unwrap_or(now) < at) {
-            return Stage::Done { why: "it was shorter than `notify_after`" };
+            return NotificationStep::Discard { explanation: "it was shorter than `notify_after`" };
         }
-        let outage = ended.filter(|ended| !ended.quiet);
-        return match (suppressed_stage(), outage) {
-            (None, Some(_)) if !due => Stage::Rests,
-            (None, Some(ended)) => {
-                Stage::Opens { event: ended.event_number, quiet: false, over: true }
+        let outage_resolution = resolution.filter(|intent| !intent.is_low_priority);
+        return match (find_suppression(), outage_resolution) {
+            (None, Some(_)) if !is_due => NotificationStep::Idle,
+            (None, Some(intent)) => {
+                NotificationStep::Announce { event_number: intent.event_number, low_priority: false, resolved: true }
             }
-            (Some(_), _) => Stage::Done { why: SUPPRESSED },
-            (None, None) => Stage::Done { why: "it ended before the notification was due" },
+            (Some(_), _) => NotificationStep::Discard { explanation: RESOLVED_WHILE_SUPPRESSED_REASON },
+            (None, None) => NotificationStep::Discard { explanation: "it ended before the notification was due" },
         };
     }
 
-    let stage = match candidate.verdict {
-        Verdict::Down => (suppressed_stage().or_else(|| by_length(candidate, now)))
-            .or_else(|| by_region(candidate, now)),
-        Verdict::Unknown if candidate.subject == SubjectKind::Monitor => Some(not_fresh(now)),
+    let step = match candidate.verdict {
+        Verdict::Down => (find_suppression().or_else(|| delay_for_notify_after(candidate, now)))
+            .or_else(|| delay_for_region_check(candidate, now)),
+        Verdict::Unknown if candidate.subject == SubjectKind::Monitor => Some(delay_for_stale_results(now)),
         // Wait for the regions to recover, unless a parent may be the cause. Users already know
         // about the parent's or the group's failure in that case.
-        _ if candidate.recovers && !has_parent_as_cause(candidate) => {
-            Some(waits_for_votes("its regions are recovering", now))
+        _ if candidate.is_recovering && !has_parent_as_cause(candidate) => {
+            Some(delay_for_votes("its regions are recovering", now))
         }
-        _ => Some(Stage::Shrank),
+        _ => Some(NotificationStep::BelowQuorum),
     };
 
-    match stage {
-        None if due => Stage::Opens { event: opening.event_number, quiet: false, over: false },
-        None | Some(Stage::OpensSoon) => Stage::OpensSoon,
-        Some(_) if !due => Stage::Rests,
-        Some(stage) => stage,
+    match step {
+        None if is_due => NotificationStep::Announce { event_number: opening.event_number, low_priority: false, resolved: false },
+        None | Some(NotificationStep::OutagePending) => NotificationStep::OutagePending,
+        Some(_) if !is_due => NotificationStep::Idle,
+        Some(step) => step,
     }
 }
 
-fn quietly<'a>(
+fn step_for_new_warning<'a>(
     candidate: &'a Candidate,
-    opening: Waiting,
-    graph: &Graph<'a>,
+    opening: PendingIntent,
+    graph: &DependencyGraph<'a>,
     now: Timestamp,
-) -> Stage<'a> {
+) -> NotificationStep<'a> {
     if candidate.resolved {
-        return Stage::Done { why: "it was over before the notification was due" };
+        return NotificationStep::Discard { explanation: "it was over before the notification was due" };
     }
     if candidate.paged {
-        return Stage::Done { why: "it was announced as an outage" };
+        return NotificationStep::Discard { explanation: "it was announced as an outage" };
     }
     if candidate.notified_by_region {
-        return Stage::Done { why: "the notification about its region includes it" };
+        return NotificationStep::Discard { explanation: "the notification about its region includes it" };
     }
 
-    let suppressed_stage =
-        by_parent(candidate, graph, now).or_else(|| by_suppression(candidate, now));
-    suppressed_stage.or_else(|| by_length(candidate, now)).unwrap_or(Stage::Opens {
-        event: opening.event_number,
-        quiet: true,
-        over: false,
+    let suppression =
+        delay_for_parent(candidate, graph, now).or_else(|| delay_for_suppression(candidate, now));
+    suppression.or_else(|| delay_for_notify_after(candidate, now)).unwrap_or(NotificationStep::Announce {
+        event_number: opening.event_number,
+        low_priority: true,
+        resolved: false,
     })
 }
 
-fn by_parent<'a>(candidate: &'a Candidate, graph: &Graph<'a>, now: Timestamp) -> Option<Stage<'a>> {
-    graph.suppression_of(candidate, now).map(|suppressed| Stage::Suppressed {
+fn delay_for_parent<'a>(candidate: &'a Candidate, graph: &DependencyGraph<'a>, now: Timestamp) -> Option<NotificationStep<'a>> {
+    graph.find_suppression(candidate, now).map(|suppressed| NotificationStep::Suppressed {
         until: suppressed.until,
         reason: SuppressionReason::Parent,
-        why: suppressed.why,
-        down: suppressed.down,
+        explanation: suppressed.explanation,
+        down_parent: suppressed.down_parent,
     })
 }
 
 /// Delays a single-region monitor until its region has checked another target, which shows whether
 /// the region's own network has failed. Monitors that fail in the meantime share the notification.
-fn by_region(candidate: &Candidate, now: Timestamp) -> Option<Stage<'static>> {
-    let unseen = candidate.others_healthy_at.is_some_and(|at| at < candidate.started_at);
-    (unseen && now - candidate.started_at < REGION_UNSEEN_MS).then_some(Stage::OpensSoon)
+fn delay_for_region_check(candidate: &Candidate, now: Timestamp) -> Option<NotificationStep<'static>> {
+    let region_unverified = candidate.others_healthy_at.is_some_and(|at| at < candidate.started_at);
+    (region_unverified && now - candidate.started_at < REGION_CHECK_TIMEOUT).then_some(NotificationStep::OutagePending)
 }
 
-fn by_length(candidate: &Candidate, now: Timestamp) -> Option<Stage<'static>> {
+fn delay_for_notify_after(candidate: &Candidate, now: Timestamp) -> Option<NotificationStep<'static>> {
     let notify_at = candidate.notify_at.filter(|at| *at > now)?;
-    Some(Stage::Suppressed {
-        until: notify_at.min(now.saturating_add(RECHECK_MS)),
+    Some(NotificationStep::Suppressed {
+        until: notify_at.min(now.saturating_add(RECHECK_INTERVAL)),
         reason: SuppressionReason::NotifyAfter,
-        why: "it has not lasted for `notify_after` yet".to_owned(),
-        down: None,
+        explanation: "it has not lasted for `notify_after` yet".to_owned(),
+        down_parent: None,
     })
 }
 
-fn not_fresh(now: Timestamp) -> Stage<'static> {
-    waits_for_votes("the results of its regions are too old", now)
+fn delay_for_stale_results(now: Timestamp) -> NotificationStep<'static> {
+    delay_for_votes("the results of its regions are too old", now)
 }
 
-fn waits_for_votes(why: &str, now: Timestamp) -> Stage<'static> {
-    Stage::Suppressed {
+fn delay_for_votes(explanation: &str, now: Timestamp) -> NotificationStep<'static> {
+    NotificationStep::Suppressed {
         until: now.saturating_add(TimeDelta::from_secs(1)),
         reason: SuppressionReason::Votes,
-        why: why.to_owned(),
-        down: None,
+        explanation: explanation.to_owned(),
+        down_parent: None,
     }
 }
 
-fn by_suppression(candidate: &Candidate, now: Timestamp) -> Option<Stage<'static>> {
+fn delay_for_suppression(candidate: &Candidate, now: Timestamp) -> Option<NotificationStep<'static>> {
     let suppression = candidate.suppression.as_ref()?;
-    let (reason, what) = match suppression.kind {
+    let (reason, kind_label) = match suppression.kind {
         SuppressionKind::Silence => (SuppressionReason::Silence, "silence"),
         SuppressionKind::Maintenance => (SuppressionReason::Maintenance, "maintenance window"),
     };
-    Some(Stage::Suppressed {
-        until: suppression.until.min(now.saturating_add(RECHECK_MS)),
+    Some(NotificationStep::Suppressed {
+        until: suppression.until.min(now.saturating_add(RECHECK_INTERVAL)),
         reason,
-        why: format!("suppressed by the {what} {}", suppression.name),
-        down: None,
+        explanation: format!("suppressed by the {kind_label} {}", suppression.name),
+        down_parent: None,
     })
 }

@@ -12,6 +12,6 @@ pub struct Caller {
     pub user: UserId,
     pub role: Role,
     /// ID of this session's refresh token family, or `None` for an API token.
-    pub family: Option<SessionId>,
+    pub token_family: Option<SessionId>,
     pub network: Network,
 }

@@ -7,33 +7,33 @@
 use hyperverge_protocol::problem::FieldProblem;
 
 /// The maximum path length in RFC 5321, excluding the angle brackets.
-const EMAIL_BYTES: usize = 254;
-const LOCAL_BYTES: usize = 64;
+const MAX_EMAIL_BYTES: usize = 254;
+const MAX_LOCAL_PART_BYTES: usize = 64;
 
-const RULE: &str = "must be an e-mail address such as name@example.com, at most 254 characters";
+const INVALID_EMAIL_MESSAGE: &str = "must be an e-mail address such as name@example.com, at most 254 characters";
 
 /// Validates an email address and returns the canonical form used for storage and comparison.
 pub fn normalise(text: &str) -> Result<String, FieldProblem> {
-    let problem = || FieldProblem::new("email", RULE);
+    let invalid = || FieldProblem::new("email", INVALID_EMAIL_MESSAGE);
     let text = text.trim();
-    let (local, domain) = text.rsplit_once('@').ok_or_else(problem)?;
+    let (local, domain) = text.rsplit_once('@').ok_or_else(invalid)?;
 
-    let plain = text.bytes().all(|b| b.is_ascii_graphic() && !b"\"(),:;<>[]\\".contains(&b));
-    let local_fits = (1..=LOCAL_BYTES).contains(&local.len())
+    let has_valid_chars = text.bytes().all(|b| b.is_ascii_graphic() && !b"\"(),:;<>[]\\".contains(&b));
+    let is_valid_local_part = (1..=MAX_LOCAL_PART_BYTES).contains(&local.len())
         && !local.contains('@')
         && !local.starts_with('.')
         && !local.ends_with('.')
         && !local.contains("..");
 
-    if plain && text.len() <= EMAIL_BYTES && local_fits && is_domain(domain) {
+    if has_valid_chars && text.len() <= MAX_EMAIL_BYTES && is_valid_local_part && is_valid_domain(domain) {
         Ok(text.to_ascii_lowercase())
     } else {
-        Err(problem())
+        Err(invalid())
     }
 }
 
 /// Returns `true` if `domain` is valid as the domain of an email address.
-pub fn is_domain(domain: &str) -> bool {
+pub fn is_valid_domain(domain: &str) -> bool {
     domain.split('.').all(|label| {
         (1..=63).contains(&label.len())
             && label.bytes().all(|b| b.is_ascii_alphanumeric() || b == b'-')
@@ -47,7 +47,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn addresses_people_have() {
+    fn normalises_valid_addresses_and_rejects_invalid() {
         for (text, stored) in [
             ("Ann@Example.com", "ann@example.com"),
             (" a.b+tag@sub.example.co ", "a.b+tag@sub.example.co"),
@@ -56,7 +56,7 @@ mod tests {
             assert_eq!(normalise(text).expect(text), stored);
         }
 
-        let long = format!("{}@example.com", "a".repeat(65));
+        let too_long = format!("{}@example.com", "a".repeat(65));
         for text in [
             "",
             "ann",
@@ -71,7 +71,7 @@ mod tests {
             "a\r\nBcc:x@y.z",
             "\"a b\"@x.com",
             "änn@example.com",
-            &long,
+            &too_long,
         ] {
             assert_eq!(normalise(text).expect_err(text).field, "email", "{text}");
         }

@@ -5,7 +5,7 @@
 //! such a legacy account is also linked if the provider doesn't report whether the address is
 //! verified.
 
-use super::{Claims, Decision, Groups, Membership, Policy, Proof, Refusal, Role, RoleSource};
+use super::{Claims, AccessDecision, GroupsClaim, Membership, AccessPolicy, EmailVerification, DenialReason, Role, RoleSource};
 use crate::time::Timestamp;
 
 /// An unlinked account in the provider's organisation whose email address matches the claims.
@@ -19,50 +19,50 @@ pub struct LocalAccount {
     pub link_until: Option<Timestamp>,
 }
 
-impl Policy {
+impl AccessPolicy {
     /// Decides whether to link `account` to the identity in `claims`. Both
     /// [`AccessDecision::Allow`] and [`AccessDecision::Revoke`] link the account.
-    pub fn link_by_address(
+    pub fn link_by_email(
         &self,
         claims: &Claims,
         account: LocalAccount,
         now: Timestamp,
-    ) -> Decision {
-        let proof = claims.address.as_ref().map(|address| address.proof);
-        let is_verified = proof == Some(Proof::Verified);
-        let is_in_transition = proof == Some(Proof::Unstated)
+    ) -> AccessDecision {
+        let verification = claims.email.as_ref().map(|address| address.verification);
+        let is_verified = verification == Some(EmailVerification::Verified);
+        let is_in_transition = verification == Some(EmailVerification::Unspecified)
             && account.role != Role::Owner
             && account.link_until.is_some_and(|until| now < until);
         if account.has_second_factor || !(is_verified || is_in_transition) {
-            return Decision::Refuse(Refusal::NotLinked);
+            return AccessDecision::Deny(DenialReason::NotLinked);
         }
 
-        let is_older = account.link_until.is_some();
-        let uses_groups = !self.groups.is_empty();
+        let is_legacy = account.link_until.is_some();
+        let uses_groups = !self.group_roles.is_empty();
         // Don't carry over a legacy account's role if groups are in use, because it may come from a
         // group that the user has since left.
-        let keeps_role = is_verified && !(is_older && uses_groups) || account.role == Role::Owner;
+        let keeps_role = is_verified && !(is_legacy && uses_groups) || account.role == Role::Owner;
 
-        let as_newcomer = self.judge(claims, None);
-        match as_newcomer {
+        let new_user_decision = self.evaluate(claims, None);
+        match new_user_decision {
             // Linking requires an allowed domain, even for an owner.
-            Decision::Revoke(Refusal::Domain) | Decision::Refuse(Refusal::Domain) => {
-                Decision::Refuse(Refusal::Domain)
+            AccessDecision::Revoke(DenialReason::DomainNotAllowed) | AccessDecision::Deny(DenialReason::DomainNotAllowed) => {
+                AccessDecision::Deny(DenialReason::DomainNotAllowed)
             }
-            Decision::Revoke(why)
+            AccessDecision::Revoke(reason)
                 if uses_groups
                     && account.role != Role::Owner
-                    && matches!(claims.groups, Groups::Listed(_))
+                    && matches!(claims.groups, GroupsClaim::Listed(_))
                     && keeps_role =>
             {
-                Decision::Refuse(why)
+                AccessDecision::Deny(reason)
             }
             _ if keeps_role => self
-                .judge(claims, Some(Membership { role: account.role, source: RoleSource::Admin })),
+                .evaluate(claims, Some(Membership { role: account.role, source: RoleSource::Admin })),
             // Deny rather than revoke, so that a user with a password can't lose access by trying
             // SSO.
-            Decision::Revoke(why) if account.had_password || !uses_groups => Decision::Refuse(why),
-            _ => as_newcomer,
+            AccessDecision::Revoke(reason) if account.had_password || !uses_groups => AccessDecision::Deny(reason),
+            _ => new_user_decision,
         }
     }
 }
@@ -71,50 +71,50 @@ impl Policy {
 mod tests {
     use super::*;
     use crate::time::TimeDelta;
-    use Decision::{Admit, Refuse, Revoke};
+    use AccessDecision::{Allow, Deny, Revoke};
     use serde_json::{Value, json};
 
     const NOW: Timestamp = Timestamp::from_millis(100);
-    const LOCAL: LocalAccount = LocalAccount {
+    const LOCAL_ACCOUNT: LocalAccount = LocalAccount {
         role: Role::Admin,
         has_second_factor: false,
         had_password: false,
         link_until: None,
     };
-    const OLDER: LocalAccount =
-        LocalAccount { link_until: Some(NOW.saturating_add(TimeDelta::MILLISECOND)), ..LOCAL };
+    const LEGACY_ACCOUNT: LocalAccount =
+        LocalAccount { link_until: Some(NOW.saturating_add(TimeDelta::MILLISECOND)), ..LOCAL_ACCOUNT };
 
     #[test]
-    fn address_links_only_with_proof_or_during_the_transition() {
-        let policy = Policy { groups: vec![("dev".to_owned(), Role::Editor)], ..Policy::default() };
-        let editor = Admit(Membership { role: Role::Editor, source: RoleSource::Group });
-        let kept = |role| Admit(Membership { role, source: RoleSource::Admin });
-        let (not_linked, no_role) = (Refuse(Refusal::NotLinked), Refusal::NoRole);
+    fn linking_requires_verified_email_or_transition_period() {
+        let policy = AccessPolicy { group_roles: vec![("dev".to_owned(), Role::Editor)], ..AccessPolicy::default() };
+        let editor = Allow(Membership { role: Role::Editor, source: RoleSource::Group });
+        let keeps_role = |role| Allow(Membership { role, source: RoleSource::Admin });
+        let (not_linked, no_role) = (Deny(DenialReason::NotLinked), DenialReason::NoRole);
         let (yes, no, dev, other) = (json!(true), json!(false), json!(["dev"]), json!(["x"]));
         let none = Value::Null;
 
         for (verified, groups, account, expected) in [
-            (&yes, &dev, LOCAL, editor),
-            (&yes, &none, LOCAL, kept(Role::Admin)),
-            (&yes, &other, LOCAL, Refuse(no_role)),
-            (&yes, &other, LocalAccount { role: Role::Owner, ..OLDER }, kept(Role::Owner)),
-            (&yes, &dev, LocalAccount { has_second_factor: true, ..LOCAL }, not_linked),
-            (&none, &dev, LOCAL, not_linked),
-            (&none, &dev, OLDER, editor),
-            (&no, &dev, OLDER, not_linked),
-            (&none, &dev, LocalAccount { link_until: Some(NOW), ..LOCAL }, not_linked),
-            (&none, &dev, LocalAccount { role: Role::Owner, ..OLDER }, not_linked),
-            (&none, &dev, LocalAccount { has_second_factor: true, ..OLDER }, not_linked),
-            (&yes, &none, OLDER, Revoke(no_role)),
-            (&yes, &other, LocalAccount { had_password: true, ..OLDER }, Refuse(no_role)),
+            (&yes, &dev, LOCAL_ACCOUNT, editor),
+            (&yes, &none, LOCAL_ACCOUNT, keeps_role(Role::Admin)),
+            (&yes, &other, LOCAL_ACCOUNT, Deny(no_role)),
+            (&yes, &other, LocalAccount { role: Role::Owner, ..LEGACY_ACCOUNT }, keeps_role(Role::Owner)),
+            (&yes, &dev, LocalAccount { has_second_factor: true, ..LOCAL_ACCOUNT }, not_linked),
+            (&none, &dev, LOCAL_ACCOUNT, not_linked),
+            (&none, &dev, LEGACY_ACCOUNT, editor),
+            (&no, &dev, LEGACY_ACCOUNT, not_linked),
+            (&none, &dev, LocalAccount { link_until: Some(NOW), ..LOCAL_ACCOUNT }, not_linked),
+            (&none, &dev, LocalAccount { role: Role::Owner, ..LEGACY_ACCOUNT }, not_linked),
+            (&none, &dev, LocalAccount { has_second_factor: true, ..LEGACY_ACCOUNT }, not_linked),
+            (&yes, &none, LEGACY_ACCOUNT, Revoke(no_role)),
+            (&yes, &other, LocalAccount { had_password: true, ..LEGACY_ACCOUNT }, Deny(no_role)),
         ] {
-            let said =
+            let raw_claims =
                 json!({ "email": "a@example.com", "email_verified": verified, "groups": groups });
-            let claims = Claims::read(std::slice::from_ref(&said), "groups", true);
+            let claims = Claims::parse(std::slice::from_ref(&raw_claims), "groups", true);
             assert_eq!(
-                policy.link_by_address(&claims, account, NOW),
+                policy.link_by_email(&claims, account, NOW),
                 expected,
-                "{said} {account:?}"
+                "{raw_claims} {account:?}"
             );
         }
     }

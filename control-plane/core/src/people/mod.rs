@@ -20,9 +20,9 @@ mod refusal;
 mod role;
 
 pub use caller::Caller;
-pub use claims::{Address, Claims, Groups, Proof};
+pub use claims::{EmailClaim, Claims, GroupsClaim, EmailVerification};
 pub use linking::LocalAccount;
-pub use organisation::organisation_name;
-pub use policy::{Decision, Membership, Policy, RoleSource};
-pub use refusal::Refusal;
+pub use organisation::validate_organisation_name;
+pub use policy::{AccessDecision, Membership, AccessPolicy, RoleSource};
+pub use refusal::DenialReason;
 pub use role::{Role, UnknownRole};

@@ -8,16 +8,16 @@
 //! | Has a role assigned by an admin | Keeps that role |
 //! | Any other user | The default role, or no access |
 
-use super::{Claims, Groups, Proof, Refusal, Role};
+use super::{Claims, GroupsClaim, EmailVerification, DenialReason, Role};
 use crate::words::words;
 
 /// The `[oidc]` settings that control access.
 #[derive(Debug, Clone, Default)]
-pub struct Policy {
-    pub groups: Vec<(String, Role)>,
+pub struct AccessPolicy {
+    pub group_roles: Vec<(String, Role)>,
     pub default_role: Option<Role>,
     /// Allowed email domains, in lower case. An empty list allows every domain.
-    pub domains: Vec<String>,
+    pub allowed_domains: Vec<String>,
     /// Whether the `hd` claim is required. Anyone can create a personal Google account with a
     /// company address, and only `hd` proves that the company manages the account.
     pub needs_hosted_domain: bool,
@@ -41,140 +41,140 @@ pub struct Membership {
 
 /// The result of evaluating a provider's claims against the access policy.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
-pub enum Decision {
-    Admit(Membership),
+pub enum AccessDecision {
+    Allow(Membership),
     /// Revokes the user's existing access.
-    Revoke(Refusal),
+    Revoke(DenialReason),
     /// Rejects this sign-in without changing the account.
-    Refuse(Refusal),
+    Deny(DenialReason),
 }
 
-impl Policy {
+impl AccessPolicy {
     /// Evaluates a user's claims. `current` is the user's membership, or `None` if they have no
     /// account.
-    pub fn judge(&self, claims: &Claims, present: Option<Membership>) -> Decision {
-        if let Some(owner) = present.filter(|present| present.role == Role::Owner) {
-            return Decision::Admit(owner);
+    pub fn evaluate(&self, claims: &Claims, current: Option<Membership>) -> AccessDecision {
+        if let Some(owner) = current.filter(|membership| membership.role == Role::Owner) {
+            return AccessDecision::Allow(owner);
         }
 
         match self.allows_domain(claims) {
-            Some(false) => return Decision::Revoke(Refusal::Domain),
-            None if present.is_none() => return Decision::Refuse(Refusal::Domain),
+            Some(false) => return AccessDecision::Revoke(DenialReason::DomainNotAllowed),
+            None if current.is_none() => return AccessDecision::Deny(DenialReason::DomainNotAllowed),
             // An existing member has already proved their domain, so inconclusive claims are
             // accepted.
             Some(true) | None => {}
         }
 
-        if let Some(role) = self.role_of_groups(&claims.groups) {
-            return Decision::Admit(Membership { role, source: RoleSource::Group });
+        if let Some(role) = self.highest_group_role(&claims.groups) {
+            return AccessDecision::Allow(Membership { role, source: RoleSource::Group });
         }
 
-        let unknown = match claims.groups {
-            _ if self.groups.is_empty() => None,
-            Groups::TooMany => Some(Refusal::TooManyGroups),
-            Groups::Unavailable => Some(Refusal::GroupsUnavailable),
-            Groups::Listed(_) | Groups::Absent => None,
+        let groups_error = match claims.groups {
+            _ if self.group_roles.is_empty() => None,
+            GroupsClaim::TooMany => Some(DenialReason::TooManyGroups),
+            GroupsClaim::Unavailable => Some(DenialReason::GroupsUnavailable),
+            GroupsClaim::Listed(_) | GroupsClaim::Absent => None,
         };
-        let source = present.map(|present| present.source);
-        match (present, unknown, self.default_role) {
-            (Some(present), ..) if source == Some(RoleSource::Admin) => Decision::Admit(present),
-            (_, Some(why), _) if source == Some(RoleSource::Group) => Decision::Refuse(why),
-            (.., Some(role)) => Decision::Admit(Membership { role, source: RoleSource::Default }),
-            (_, Some(why), None) => Decision::Refuse(why),
-            (_, None, None) => Decision::Revoke(Refusal::NoRole),
+        let source = current.map(|membership| membership.source);
+        match (current, groups_error, self.default_role) {
+            (Some(membership), ..) if source == Some(RoleSource::Admin) => AccessDecision::Allow(membership),
+            (_, Some(reason), _) if source == Some(RoleSource::Group) => AccessDecision::Deny(reason),
+            (.., Some(role)) => AccessDecision::Allow(Membership { role, source: RoleSource::Default }),
+            (_, Some(reason), None) => AccessDecision::Deny(reason),
+            (_, None, None) => AccessDecision::Revoke(DenialReason::NoRole),
         }
     }
 
-    fn role_of_groups(&self, groups: &Groups) -> Option<Role> {
-        let Groups::Listed(theirs) = groups else { return None };
-        self.groups.iter().filter(|(group, _)| theirs.contains(group)).map(|(_, role)| *role).max()
+    fn highest_group_role(&self, groups: &GroupsClaim) -> Option<Role> {
+        let GroupsClaim::Listed(user_groups) = groups else { return None };
+        self.group_roles.iter().filter(|(group, _)| user_groups.contains(group)).map(|(_, role)| *role).max()
     }
 
     /// Returns whether the user's domain is allowed, or `None` if the claims neither prove an
     /// allowed domain nor contain a different one.
     fn allows_domain(&self, claims: &Claims) -> Option<bool> {
-        if self.domains.is_empty() {
+        if self.allowed_domains.is_empty() {
             return Some(true);
         }
         if let Some(domain) = &claims.hosted_domain {
-            return Some(self.domains.contains(domain));
+            return Some(self.allowed_domains.contains(domain));
         }
 
-        let address = claims.address.as_ref()?;
-        let (_, domain) = address.text.rsplit_once('@')?;
-        let is_allowed = !self.needs_hosted_domain && self.domains.iter().any(|one| one == domain);
-        (!is_allowed || address.proof != Proof::Unverified).then_some(is_allowed)
+        let address = claims.email.as_ref()?;
+        let (_, domain) = address.address.rsplit_once('@')?;
+        let is_allowed = !self.needs_hosted_domain && self.allowed_domains.iter().any(|allowed| allowed == domain);
+        (!is_allowed || address.verification != EmailVerification::Unverified).then_some(is_allowed)
     }
 }
 
 #[cfg(test)]
 mod tests {
     use super::*;
-    use Decision::{Admit, Refuse, Revoke};
+    use AccessDecision::{Allow, Deny, Revoke};
     use Role::{Admin, Editor, Owner, Viewer};
     use serde_json::{Value, json};
 
-    fn claims(source: Value) -> Claims {
-        Claims::read(&[source], "groups", true)
+    fn parse_claims(source: Value) -> Claims {
+        Claims::parse(&[source], "groups", true)
     }
 
     #[test]
-    fn role_follows_groups_unless_an_admin_gave_it() {
-        let of = |source| move |role| Membership { role, source };
-        let [group, default, hand] =
-            [RoleSource::Group, RoleSource::Default, RoleSource::Admin].map(of);
+    fn role_follows_groups_unless_assigned_by_admin() {
+        let membership_from = |source| move |role| Membership { role, source };
+        let [group, default, manual] =
+            [RoleSource::Group, RoleSource::Default, RoleSource::Admin].map(membership_from);
         let groups = vec![("dev".to_owned(), Editor), ("ops".to_owned(), Admin)];
         let overage = json!({ "hasgroups": true });
 
-        for (default_role, said, present, expected) in [
-            (None, json!({ "groups": ["dev", "ops"] }), None, Admit(group(Admin))),
-            (None, json!({ "groups": ["dev"] }), Some(hand(Admin)), Admit(group(Editor))),
-            (None, json!({ "groups": ["x"] }), Some(group(Admin)), Revoke(Refusal::NoRole)),
-            (None, json!({}), Some(group(Admin)), Revoke(Refusal::NoRole)),
-            (None, json!({}), Some(default(Viewer)), Revoke(Refusal::NoRole)),
-            (None, json!({}), Some(group(Owner)), Admit(group(Owner))),
-            (Some(Viewer), json!({}), Some(group(Admin)), Admit(default(Viewer))),
-            (Some(Viewer), json!({}), Some(hand(Editor)), Admit(hand(Editor))),
-            (Some(Viewer), overage.clone(), Some(group(Admin)), Refuse(Refusal::TooManyGroups)),
-            (None, overage, None, Refuse(Refusal::TooManyGroups)),
+        for (default_role, raw_claims, current, expected) in [
+            (None, json!({ "groups": ["dev", "ops"] }), None, Allow(group(Admin))),
+            (None, json!({ "groups": ["dev"] }), Some(manual(Admin)), Allow(group(Editor))),
+            (None, json!({ "groups": ["x"] }), Some(group(Admin)), Revoke(DenialReason::NoRole)),
+            (None, json!({}), Some(group(Admin)), Revoke(DenialReason::NoRole)),
+            (None, json!({}), Some(default(Viewer)), Revoke(DenialReason::NoRole)),
+            (None, json!({}), Some(group(Owner)), Allow(group(Owner))),
+            (Some(Viewer), json!({}), Some(group(Admin)), Allow(default(Viewer))),
+            (Some(Viewer), json!({}), Some(manual(Editor)), Allow(manual(Editor))),
+            (Some(Viewer), overage.clone(), Some(group(Admin)), Deny(DenialReason::TooManyGroups)),
+            (None, overage, None, Deny(DenialReason::TooManyGroups)),
         ] {
-            let policy = Policy { groups: groups.clone(), default_role, ..Policy::default() };
+            let policy = AccessPolicy { group_roles: groups.clone(), default_role, ..AccessPolicy::default() };
             assert_eq!(
-                policy.judge(&claims(said.clone()), present),
+                policy.evaluate(&parse_claims(raw_claims.clone()), current),
                 expected,
-                "{said} {present:?}"
+                "{raw_claims} {current:?}"
             );
         }
     }
 
     #[test]
-    fn unverified_address_keeps_no_lost_access() {
-        let (domains, groups) = (vec!["example.com".to_owned()], vec![("ops".to_owned(), Admin)]);
-        let policy = Policy { domains, groups, ..Policy::default() };
+    fn unverified_email_does_not_prevent_revocation() {
+        let (allowed_domains, group_roles) = (vec!["example.com".to_owned()], vec![("ops".to_owned(), Admin)]);
+        let policy = AccessPolicy { allowed_domains, group_roles, ..AccessPolicy::default() };
         let admin = Membership { role: Admin, source: RoleSource::Group };
         for (email, groups, expected) in [
-            ("ann@example.com", ["ops"], Admit(admin)),
-            ("ann@example.com", ["x"], Revoke(Refusal::NoRole)),
-            ("ann@example.org", ["ops"], Revoke(Refusal::Domain)),
+            ("ann@example.com", ["ops"], Allow(admin)),
+            ("ann@example.com", ["x"], Revoke(DenialReason::NoRole)),
+            ("ann@example.org", ["ops"], Revoke(DenialReason::DomainNotAllowed)),
         ] {
-            let said = json!({ "email": email, "email_verified": false, "groups": groups });
-            assert_eq!(policy.judge(&claims(said), Some(admin)), expected, "{email}");
+            let raw_claims = json!({ "email": email, "email_verified": false, "groups": groups });
+            assert_eq!(policy.evaluate(&parse_claims(raw_claims), Some(admin)), expected, "{email}");
         }
     }
 
     #[test]
-    fn google_account_needs_the_hosted_domain() {
-        let domains = vec!["example.com".to_owned()];
-        let mut policy = Policy { domains, default_role: Some(Viewer), ..Policy::default() };
-        let admits = |policy: &Policy, said| matches!(policy.judge(&claims(said), None), Admit(_));
-        let private = json!({ "email": "ann@example.com", "email_verified": true });
-        assert!(admits(&policy, private.clone()));
-        assert!(!admits(&policy, json!({ "email": "ann@not-example.com" })));
-        assert!(!admits(&policy, json!({ "email": "ann@example.com", "email_verified": false })));
-        assert!(!admits(&policy, json!({ "email": "ann@example.com", "hd": "example.org" })));
+    fn google_account_requires_hosted_domain() {
+        let allowed_domains = vec!["example.com".to_owned()];
+        let mut policy = AccessPolicy { allowed_domains, default_role: Some(Viewer), ..AccessPolicy::default() };
+        let is_allowed = |policy: &AccessPolicy, raw_claims| matches!(policy.evaluate(&parse_claims(raw_claims), None), Allow(_));
+        let personal_account = json!({ "email": "ann@example.com", "email_verified": true });
+        assert!(is_allowed(&policy, personal_account.clone()));
+        assert!(!is_allowed(&policy, json!({ "email": "ann@not-example.com" })));
+        assert!(!is_allowed(&policy, json!({ "email": "ann@example.com", "email_verified": false })));
+        assert!(!is_allowed(&policy, json!({ "email": "ann@example.com", "hd": "example.org" })));
 
         policy.needs_hosted_domain = true;
-        assert!(!admits(&policy, private));
-        assert!(admits(&policy, json!({ "email": "ann@alias.example", "hd": "Example.com" })));
+        assert!(!is_allowed(&policy, personal_account));
+        assert!(is_allowed(&policy, json!({ "email": "ann@alias.example", "hd": "Example.com" })));
     }
 }

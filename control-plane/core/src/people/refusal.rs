@@ -3,13 +3,13 @@
 
 /// The reason that an SSO sign-in was denied. The message suggests how to fix the problem.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, thiserror::Error)]
-pub enum Refusal {
+pub enum DenialReason {
     #[error("none of your groups may use HyperVerge; ask for a role")]
     NoRole,
     #[error(
         "your account is not in a domain that may use HyperVerge, or its address is not verified"
     )]
-    Domain,
+    DomainNotAllowed,
     #[error(
         "you have too many groups, so the sign-in provider lists none; its administrator can use \
          app roles, or send only the groups that are assigned to the application"
@@ -18,7 +18,7 @@ pub enum Refusal {
     #[error("the sign-in provider did not say which groups you have; try again")]
     GroupsUnavailable,
     #[error("the sign-in provider sent no usable e-mail address; it may need the scope `email`")]
-    NoAddress,
+    MissingEmail,
     #[error(
         "an account with your address exists, and is not linked to this sign-in; sign in with \
          its password and link it under Settings, or ask an admin to link it"
@@ -29,5 +29,5 @@ pub enum Refusal {
     #[error("this sign-in is linked to another account")]
     LinkedToAnother,
     #[error("the organisation has as many people as it may have")]
-    TooManyPeople,
+    TooManyUsers,
 }

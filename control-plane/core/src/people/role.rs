@@ -38,11 +38,11 @@ impl Role {
 impl std::str::FromStr for Role {
     type Err = UnknownRole;
 
-    fn from_str(word: &str) -> Result<Self, Self::Err> {
+    fn from_str(name: &str) -> Result<Self, Self::Err> {
         [Self::Viewer, Self::Editor, Self::Admin, Self::Owner]
             .into_iter()
-            .find(|role| role.as_str() == word)
-            .ok_or_else(|| UnknownRole(word.to_owned()))
+            .find(|role| role.as_str() == name)
+            .ok_or_else(|| UnknownRole(name.to_owned()))
     }
 }
 
@@ -51,7 +51,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn roles_rise_and_unknown_words_are_refused() {
+    fn roles_are_ordered_and_unknown_names_rejected() {
         assert!(Role::Owner > Role::Admin && Role::Admin > Role::Editor);
         assert!(Role::Editor > Role::Viewer);
         assert_eq!("admin".parse(), Ok(Role::Admin));

@@ -1,14 +1,14 @@
 //! Renders the evidence section, which compares a failed check and its response with a successful
 //! check.
 
-use super::markdown::{head, inline, quote, row};
+use super::markdown::{table_header, escape_inline, block_quote, table_row};
 
 /// A failed check and a successful check, formatted for display.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct Evidence {
     /// Whether the successful check predates the failure, because no region was healthy during the
     /// incident.
-    pub is_healthy_earlier: bool,
+    pub success_predates_failure: bool,
     /// Table rows, each with a label and the values from the failed and successful checks.
     pub facts: Vec<(&'static str, [String; 2])>,
     /// Header names and values from the failed response.
@@ -20,27 +20,27 @@ pub struct Evidence {
 impl Evidence {
     /// Returns the column headings for [`Self::facts`].
     pub fn columns(&self) -> [&'static str; 3] {
-        ["What", "Failed", if self.is_healthy_earlier { "Before the failure" } else { "Healthy" }]
+        ["What", "Failed", if self.success_predates_failure { "Before the failure" } else { "Healthy" }]
     }
 }
 
-pub(super) fn section(evidence: &Evidence) -> String {
-    let mut text = "## Evidence\n\n".to_owned() + &head(evidence.columns());
+pub(super) fn render_section(evidence: &Evidence) -> String {
+    let mut text = "## Evidence\n\n".to_owned() + &table_header(evidence.columns());
     for (name, [failed, healthy]) in &evidence.facts {
-        text += &row([name, &inline(failed), &inline(healthy)]);
+        text += &table_row([name, &escape_inline(failed), &escape_inline(healthy)]);
     }
 
     if !evidence.headers.is_empty() {
         text += "\n### Headers of the failed answer\n\n";
-        text += &head(["Header", "Value"]);
+        text += &table_header(["Header", "Value"]);
         for (name, value) in &evidence.headers {
-            text += &row([&inline(name), &inline(value)]);
+            text += &table_row([&escape_inline(name), &escape_inline(value)]);
         }
     }
 
     if let Some(sample) = &evidence.sample {
         text += "\n### Beginning of the failed answer\n\n";
-        text += &quote(sample);
+        text += &block_quote(sample);
     }
     text + "\n"
 }

@@ -1,83 +1,83 @@
 //! Renders the impact section: what failed, where and for how long.
 
-use super::markdown::{head, inline, row};
-use super::{Event, Record};
+use super::markdown::{table_header, escape_inline, table_row};
+use super::{Event, PostMortemData};
 use crate::correlation::{RegionState, Scope};
-use crate::notification::phrase;
+use crate::notification::reason_label;
 use crate::time::Timestamp;
-use crate::time_text::{elapsed, utc};
+use crate::time_text::{format_elapsed, format_utc};
 use std::collections::{BTreeMap, BTreeSet};
 
 /// Describes a verdict and scope as a phrase that can follow "was" or "has been".
-pub(super) fn worst(verdict: &str, scope: &str) -> String {
-    let place = match scope {
+pub(super) fn describe_status(verdict: &str, scope: &str) -> String {
+    let extent = match scope {
         "local" => "in fewer regions than its quorum",
         "regional" => "in some regions",
         "global" => "in every region with data",
-        other => return format!("{}, {}", inline(verdict), inline(other)),
+        other => return format!("{}, {}", escape_inline(verdict), escape_inline(other)),
     };
     match verdict {
-        "down" | "degraded" => format!("{verdict} {place}"),
-        _ => format!("in trouble {place}"),
+        "down" | "degraded" => format!("{verdict} {extent}"),
+        _ => format!("in trouble {extent}"),
     }
 }
 
 /// Describes the widest scope that the outage reached. This is derived from the events, because an
 /// open incident stores only its latest scope.
-pub(super) fn widest_outage(events: &[Event]) -> Option<String> {
-    let down = events.iter().filter(|event| event.verdict == "down");
-    let widest = down.max_by_key(|event| event.scope.parse::<Scope>().ok())?;
-    Some(worst(&widest.verdict, &widest.scope))
+pub(super) fn describe_widest_outage(events: &[Event]) -> Option<String> {
+    let down_events = events.iter().filter(|event| event.verdict == "down");
+    let widest = down_events.max_by_key(|event| event.scope.parse::<Scope>().ok())?;
+    Some(describe_status(&widest.verdict, &widest.scope))
 }
 
-pub(super) fn section(record: &Record, now: Timestamp) -> String {
-    let mut text = "## Impact\n\n".to_owned() + &head(["What", "Is"]);
-    let lasted = elapsed(record.resolved_at.unwrap_or(now) - record.started_at);
-    let ended = record.resolved_at.map_or_else(|| "not yet".to_owned(), utc);
-    let handled = match &record.acknowledged {
-        Some((at, who)) => format!("{}, by {}", utc(*at), inline(who)),
+pub(super) fn render_section(incident: &PostMortemData, now: Timestamp) -> String {
+    let mut text = "## Impact\n\n".to_owned() + &table_header(["What", "Is"]);
+    let duration = format_elapsed(incident.resolved_at.unwrap_or(now) - incident.started_at);
+    let ended = incident.resolved_at.map_or_else(|| "not yet".to_owned(), format_utc);
+    let acknowledged = match &incident.acknowledged {
+        Some((at, user)) => format!("{}, by {}", format_utc(*at), escape_inline(user)),
         None => "by nobody".to_owned(),
     };
 
-    for (what, is) in [
-        ("State", inline(&record.state)),
-        ("Severity", inline(&record.severity)),
-        ("Summary", inline(&record.summary)),
-        ("Began", utc(record.started_at)),
-        ("Detected", utc(record.opened_at)),
-        ("Acknowledged", handled),
+    for (label, value) in [
+        ("State", escape_inline(&incident.state)),
+        ("Severity", escape_inline(&incident.severity)),
+        ("Summary", escape_inline(&incident.summary)),
+        ("Began", format_utc(incident.started_at)),
+        ("Detected", format_utc(incident.opened_at)),
+        ("Acknowledged", acknowledged),
         ("Ended", ended),
-        ("Lasted", lasted),
+        ("Lasted", duration),
     ] {
-        text += &row([what, &is]);
+        text += &table_row([label, &value]);
     }
 
     text.push('\n');
-    text += &over_time(record, now);
-    text += &regions(&record.events);
+    text += &render_status_changes(incident, now);
+    text += &render_regions(&incident.events);
     text
 }
 
 /// Renders a table of verdict and scope changes over time.
-fn over_time(record: &Record, now: Timestamp) -> String {
-    let mut held: Vec<(Timestamp, &str, &str)> = Vec::new();
+fn render_status_changes(incident: &PostMortemData, now: Timestamp) -> String {
+    let mut periods: Vec<(Timestamp, &str, &str)> = Vec::new();
     // Skip resolution events, because they record the worst verdict and scope rather than the
     // latest.
     for event in
-        record.events.iter().filter(|event| !["resolved", "corrected"].contains(&&*event.kind))
+        incident.events.iter().filter(|event| !["resolved", "corrected"].contains(&&*event.kind))
     {
-        let newest = held.last().map(|(_, verdict, scope)| (*verdict, *scope));
-        if newest != Some((&event.verdict, &event.scope)) {
-            held.push((event.at, &event.verdict, &event.scope));
+        let previous = periods.last().map(|(_, verdict, scope)| (*verdict, *scope));
+        if previous != Some((&event.verdict, &event.scope)) {
+            periods.push((event.at, &event.verdict, &event.scope));
         }
     }
 
     let mut text =
-        "### Verdict and scope\n\n".to_owned() + &head(["From", "Verdict", "Scope", "For"]);
-    let until = held.iter().skip(1).map(|(at, ..)| *at).chain([record.resolved_at.unwrap_or(now)]);
-    for ((from, verdict, scope), until) in held.iter().zip(until) {
-        let (verdict, scope) = (inline(verdict), inline(scope));
-        text += &row([&utc(*from), &verdict, &scope, &elapsed(until - *from)]);
+        "### Verdict and scope\n\n".to_owned() + &table_header(["From", "Verdict", "Scope", "For"]);
+    let end_times = periods.iter().skip(1).map(|(at, ..)| *at).chain([incident.resolved_at.unwrap_or(now)]);
+    for ((from, verdict, scope), until) in periods.iter().zip(end_times) {
+        let (verdict, scope) = (escape_inline(verdict), escape_inline(scope));
+        text += &table_row([&format_utc(*from), &verdict, &scope, &format_elapsed(until - *from)]);
     }
     text + "\n"
 }
@@ -85,45 +85,45 @@ fn over_time(record: &Record, now: Timestamp) -> String {
 /// The failures that one region observed during the incident.
 #[derive(Default)]
 struct RegionImpact<'a> {
-    from: Option<Timestamp>,
-    well_at: Option<Timestamp>,
+    failed_at: Option<Timestamp>,
+    recovered_at: Option<Timestamp>,
     reasons: BTreeSet<&'a str>,
     message: Option<&'a str>,
 }
 
-fn regions(events: &[Event]) -> String {
-    let mut seen: BTreeMap<&str, RegionImpact<'_>> = BTreeMap::new();
+fn render_regions(events: &[Event]) -> String {
+    let mut impacts: BTreeMap<&str, RegionImpact<'_>> = BTreeMap::new();
     for event in events {
         for region in &event.regions {
-            let entry = seen.entry(&region.region).or_default();
+            let entry = impacts.entry(&region.region).or_default();
             match region.state {
                 RegionState::Down | RegionState::Degraded => {
                     let since = region.since.unwrap_or(event.at);
-                    entry.from = Some(entry.from.map_or(since, |known| known.min(since)));
-                    entry.well_at = None;
+                    entry.failed_at = Some(entry.failed_at.map_or(since, |earliest| earliest.min(since)));
+                    entry.recovered_at = None;
                     entry.reasons.extend(region.reason.as_deref());
                     entry.message = region.message.as_deref().or(entry.message);
                 }
-                RegionState::Up if entry.from.is_some() && entry.well_at.is_none() => {
-                    entry.well_at = Some(region.since.unwrap_or(event.at).min(event.at));
+                RegionState::Up if entry.failed_at.is_some() && entry.recovered_at.is_none() => {
+                    entry.recovered_at = Some(region.since.unwrap_or(event.at).min(event.at));
                 }
                 RegionState::Up | RegionState::Unknown => {}
             }
         }
     }
-    if seen.is_empty() {
+    if impacts.is_empty() {
         return String::new();
     }
 
     let mut text = "### Regions\n\n".to_owned();
-    text += &head(["Region", "Failed from", "Healthy from", "Saw", "Last message"]);
-    for (region, seen) in seen {
-        let from = seen.from.map_or_else(|| "not at all".to_owned(), utc);
-        let well = seen.well_at.map(utc).unwrap_or_default();
-        let reasons: Vec<String> = seen.reasons.into_iter().map(phrase).collect();
-        let (saw, message) =
-            (inline(&reasons.join(", ")), inline(seen.message.unwrap_or_default()));
-        text += &row([&inline(region), &from, &well, &saw, &message]);
+    text += &table_header(["Region", "Failed from", "Healthy from", "Saw", "Last message"]);
+    for (region, impact) in impacts {
+        let failed_at = impact.failed_at.map_or_else(|| "not at all".to_owned(), format_utc);
+        let recovered_at = impact.recovered_at.map(format_utc).unwrap_or_default();
+        let reasons: Vec<String> = impact.reasons.into_iter().map(reason_label).collect();
+        let (reason_list, message) =
+            (escape_inline(&reasons.join(", ")), escape_inline(impact.message.unwrap_or_default()));
+        text += &table_row([&escape_inline(region), &failed_at, &recovered_at, &reason_list, &message]);
     }
     text + "\n"
 }

@@ -12,14 +12,14 @@ mod markdown;
 
 use crate::correlation::RegionView;
 use crate::time::{TimeDelta, Timestamp};
-use crate::time_text::{elapsed, utc};
-use markdown::{head, inline, quote, row};
+use crate::time_text::{format_elapsed, format_utc};
+use markdown::{table_header, escape_inline, block_quote, table_row};
 
 pub use evidence::Evidence;
 
 /// All stored data about an incident, used to render its post-mortem.
 #[derive(Debug, Clone, PartialEq, Eq)]
-pub struct Record {
+pub struct PostMortemData {
     pub id: String,
     /// The subject's kind (such as `monitor`) and name.
     pub subject: (String, String),
@@ -45,7 +45,7 @@ pub struct Record {
     pub comments: Vec<Comment>,
     pub group: Option<Group>,
     /// Names of the sections that were truncated because they had too many entries.
-    pub cut: Vec<&'static str>,
+    pub truncated_sections: Vec<&'static str>,
 }
 
 /// An event on the incident's timeline.
@@ -72,7 +72,7 @@ pub struct DeliveryRecord {
     /// Empty if the channel has a single destination.
     pub recipient: String,
     /// When the notification was created.
-    pub made_at: Timestamp,
+    pub created_at: Timestamp,
     /// The string form of a `DeliveryState`.
     pub state: String,
     pub settled_at: Option<Timestamp>,
@@ -104,145 +104,145 @@ pub struct Member {
 }
 
 /// Renders the post-mortem for `incident` as of `now`.
-pub fn compose(record: &Record, now: Timestamp) -> String {
-    let mut text = format!("# Post-mortem: {}\n\n", inline(&record.subject.1));
-    text += &format!("{}\n\n", paragraph(record, now));
-    text += &impact::section(record, now);
-    text.extend(record.evidence.as_ref().map(evidence::section));
-    text += &timeline(record);
-    text += &deliveries(record);
-    text += &comments(record);
-    text += &group(record);
+pub fn render(incident: &PostMortemData, now: Timestamp) -> String {
+    let mut text = format!("# Post-mortem: {}\n\n", escape_inline(&incident.subject.1));
+    text += &format!("{}\n\n", render_summary(incident, now));
+    text += &impact::render_section(incident, now);
+    text.extend(incident.evidence.as_ref().map(evidence::render_section));
+    text += &render_timeline(incident);
+    text += &render_deliveries(incident);
+    text += &render_comments(incident);
+    text += &render_group(incident);
 
     text += "## Root cause\n\nTo be written.\n\n";
     text += "## Action items\n\n";
-    text += &head(["Action", "Owner", "Due"]);
-    text += &row(["", "", ""]);
+    text += &table_header(["Action", "Owner", "Due"]);
+    text += &table_row(["", "", ""]);
 
-    text += &format!("\nIncident {}, as on record at {}.", inline(&record.id), utc(now));
-    for part in &record.cut {
-        text += &format!(" There may be more {part} than are shown.");
+    text += &format!("\nIncident {}, as on record at {}.", escape_inline(&incident.id), format_utc(now));
+    for section in &incident.truncated_sections {
+        text += &format!(" There may be more {section} than are shown.");
     }
     text.push('\n');
     text
 }
 
-fn paragraph(record: &Record, now: Timestamp) -> String {
-    let (kind, name) = &record.subject;
+fn render_summary(incident: &PostMortemData, now: Timestamp) -> String {
+    let (kind, name) = &incident.subject;
     // Start with fixed text, because a Markdown line must never start with untrusted input.
-    let joint = if inline(kind) == "latency" { " in " } else { " " };
-    let subject = format!("The {}{joint}{}", inline(kind), inline(name));
-    let target = record.target.as_ref().map(|t| format!(" ({})", inline(t))).unwrap_or_default();
-    let what = impact::worst(&record.verdict, &record.scope);
-    let lasted = elapsed(record.resolved_at.unwrap_or(now) - record.started_at);
-    let worst = impact::widest_outage(&record.events).unwrap_or_else(|| what.clone());
+    let separator = if escape_inline(kind) == "latency" { " in " } else { " " };
+    let subject = format!("The {}{separator}{}", escape_inline(kind), escape_inline(name));
+    let target = incident.target.as_ref().map(|t| format!(" ({})", escape_inline(t))).unwrap_or_default();
+    let status = impact::describe_status(&incident.verdict, &incident.scope);
+    let duration = format_elapsed(incident.resolved_at.unwrap_or(now) - incident.started_at);
+    let worst_status = impact::describe_widest_outage(&incident.events).unwrap_or_else(|| status.clone());
 
-    let mut text = match record.resolved_at {
+    let mut text = match incident.resolved_at {
         Some(at) => format!(
-            "{subject}{target} was {what} for {lasted}, from {} to {}.",
-            utc(record.started_at),
-            utc(at)
+            "{subject}{target} was {status} for {duration}, from {} to {}.",
+            format_utc(incident.started_at),
+            format_utc(at)
         ),
-        None if record.is_settling || worst != what => format!(
-            "{subject}{target} was {worst} at its worst, and is {}. \
-             The incident began at {}, and has been open for {lasted}.",
-            if record.is_settling { "up again, but flapping" } else { &what },
-            utc(record.started_at)
+        None if incident.is_settling || worst_status != status => format!(
+            "{subject}{target} was {worst_status} at its worst, and is {}. \
+             The incident began at {}, and has been open for {duration}.",
+            if incident.is_settling { "up again, but flapping" } else { &status },
+            format_utc(incident.started_at)
         ),
         None => format!(
-            "{subject}{target} has been {what} since {}, for {lasted} so far.",
-            utc(record.started_at)
+            "{subject}{target} has been {status} since {}, for {duration} so far.",
+            format_utc(incident.started_at)
         ),
     };
 
-    if let Some(cause) = &record.cause {
-        text += &format!(" Most regions saw: {}.", inline(cause));
+    if let Some(cause) = &incident.cause {
+        text += &format!(" Most regions saw: {}.", escape_inline(cause));
     }
-    text += &match record.started_at - record.opened_at {
-        before if before > TimeDelta::ZERO => format!(
+    text += &match incident.started_at - incident.opened_at {
+        below_quorum_for if below_quorum_for > TimeDelta::ZERO => format!(
             " Before that, it failed in fewer regions than its quorum for {}",
-            elapsed(before)
+            format_elapsed(below_quorum_for)
         ),
-        _ => format!(" It was detected after {}", elapsed(record.opened_at - record.started_at)),
+        _ => format!(" It was detected after {}", format_elapsed(incident.opened_at - incident.started_at)),
     };
 
-    let delivered = |delivery: &&DeliveryRecord| delivery.state == "delivered";
-    let first =
-        record.deliveries.iter().filter(delivered).filter_map(|delivery| delivery.settled_at).min();
-    match first {
+    let is_delivered = |delivery: &&DeliveryRecord| delivery.state == "delivered";
+    let first_delivered_at =
+        incident.deliveries.iter().filter(is_delivered).filter_map(|delivery| delivery.settled_at).min();
+    match first_delivered_at {
         Some(at) => {
-            let after = elapsed(at - record.started_at);
-            text += &format!(", and people were first notified after {after}.");
+            let delay = format_elapsed(at - incident.started_at);
+            text += &format!(", and people were first notified after {delay}.");
         }
-        None if record.deliveries.is_empty() => text += ", and nobody was notified.",
+        None if incident.deliveries.is_empty() => text += ", and nobody was notified.",
         None => text += ", and no notification has been delivered.",
     }
 
-    if let Some((at, who)) = &record.acknowledged {
-        let after = elapsed(*at - record.started_at);
-        text += &format!(" {} acknowledged it after {after}.", inline(who));
+    if let Some((at, user)) = &incident.acknowledged {
+        let delay = format_elapsed(*at - incident.started_at);
+        text += &format!(" {} acknowledged it after {delay}.", escape_inline(user));
     }
     text
 }
 
-fn timeline(record: &Record) -> String {
+fn render_timeline(incident: &PostMortemData) -> String {
     let mut text =
-        "## Timeline\n\n".to_owned() + &head(["Time", "Event", "Verdict", "What happened"]);
-    for event in &record.events {
-        let verdict = format!("{}, {}", inline(&event.verdict), inline(&event.scope));
-        text += &row([&utc(event.at), &inline(&event.kind), &verdict, &inline(&event.summary)]);
+        "## Timeline\n\n".to_owned() + &table_header(["Time", "Event", "Verdict", "What happened"]);
+    for event in &incident.events {
+        let verdict = format!("{}, {}", escape_inline(&event.verdict), escape_inline(&event.scope));
+        text += &table_row([&format_utc(event.at), &escape_inline(&event.kind), &verdict, &escape_inline(&event.summary)]);
     }
     text + "\n"
 }
 
-fn deliveries(record: &Record) -> String {
+fn render_deliveries(incident: &PostMortemData) -> String {
     let mut text = "## Notifications\n\n".to_owned();
-    if record.deliveries.is_empty() {
+    if incident.deliveries.is_empty() {
         return text + "Nobody was notified.\n\n";
     }
 
-    text += &head(["Time", "Notification", "To", "Outcome", "Delay"]);
-    for delivery in &record.deliveries {
-        let to = match delivery.recipient.as_str() {
-            "" => inline(&delivery.channel),
-            recipient => format!("{}: {}", inline(&delivery.channel), inline(recipient)),
+    text += &table_header(["Time", "Notification", "To", "Outcome", "Delay"]);
+    for delivery in &incident.deliveries {
+        let destination = match delivery.recipient.as_str() {
+            "" => escape_inline(&delivery.channel),
+            recipient => format!("{}: {}", escape_inline(&delivery.channel), escape_inline(recipient)),
         };
-        let event = record.events.iter().find(|event| event.number == delivery.event_number);
-        let since = event.map_or(delivery.made_at, |event| event.at);
-        let (outcome, late) = match (delivery.state.as_str(), delivery.settled_at) {
-            ("delivered", Some(at)) => (format!("delivered at {}", utc(at)), elapsed(at - since)),
+        let event = incident.events.iter().find(|event| event.number == delivery.event_number);
+        let event_at = event.map_or(delivery.created_at, |event| event.at);
+        let (outcome, delay) = match (delivery.state.as_str(), delivery.settled_at) {
+            ("delivered", Some(at)) => (format!("delivered at {}", format_utc(at)), format_elapsed(at - event_at)),
             (state, _) => match &delivery.error {
-                Some(error) => (format!("{}: {}", inline(state), inline(error)), String::new()),
-                None => (inline(state), String::new()),
+                Some(error) => (format!("{}: {}", escape_inline(state), escape_inline(error)), String::new()),
+                None => (escape_inline(state), String::new()),
             },
         };
-        text += &row([&utc(delivery.made_at), &inline(&delivery.kind), &to, &outcome, &late]);
+        text += &table_row([&format_utc(delivery.created_at), &escape_inline(&delivery.kind), &destination, &outcome, &delay]);
     }
     text + "\n"
 }
 
-fn comments(record: &Record) -> String {
-    if record.comments.is_empty() {
+fn render_comments(incident: &PostMortemData) -> String {
+    if incident.comments.is_empty() {
         return String::new();
     }
     let mut text = "## Comments\n\n".to_owned();
-    for comment in &record.comments {
-        text += &format!("By {}, {}:\n\n", inline(&comment.author), utc(comment.at));
-        text += &quote(&comment.text);
+    for comment in &incident.comments {
+        text += &format!("By {}, {}:\n\n", escape_inline(&comment.author), format_utc(comment.at));
+        text += &block_quote(&comment.text);
         text.push('\n');
     }
     text
 }
 
-fn group(record: &Record) -> String {
-    let Some(group) = &record.group else { return String::new() };
-    let mut text = format!("## Shared cause\n\nShared with others: {}\n\n", inline(&group.summary));
-    text += &head(["Incident", "State", "Scope", "Began", "Ended"]);
+fn render_group(incident: &PostMortemData) -> String {
+    let Some(group) = &incident.group else { return String::new() };
+    let mut text = format!("## Shared cause\n\nShared with others: {}\n\n", escape_inline(&group.summary));
+    text += &table_header(["Incident", "State", "Scope", "Began", "Ended"]);
     for member in &group.members {
-        let ended = member.resolved_at.map(utc).unwrap_or_default();
+        let ended = member.resolved_at.map(format_utc).unwrap_or_default();
         let (name, state, scope) = (&member.name, &member.state, &member.scope);
-        let (name, state, scope) = (inline(name), inline(state), inline(scope));
-        text += &row([&name, &state, &scope, &utc(member.started_at), &ended]);
+        let (name, state, scope) = (escape_inline(name), escape_inline(state), escape_inline(scope));
+        text += &table_row([&name, &state, &scope, &format_utc(member.started_at), &ended]);
     }
     text + "\n"
 }

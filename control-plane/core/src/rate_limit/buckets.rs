@@ -10,7 +10,7 @@ use std::time::Duration;
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub struct Rate {
     /// Time taken to refill one token. Zero disables the limit.
-    cost: Duration,
+    refill_interval: Duration,
     /// Bucket capacity, expressed as the time taken to refill an empty bucket.
     burst: Duration,
 }
@@ -30,20 +30,20 @@ impl Rate {
 
     const fn new(count: u32, period: Duration, burst: Duration) -> Self {
         match period.checked_div(count) {
-            Some(cost) => Self { cost, burst },
-            None => Self { cost: Duration::ZERO, burst },
+            Some(refill_interval) => Self { refill_interval, burst },
+            None => Self { refill_interval: Duration::ZERO, burst },
         }
     }
 }
 
 /// Token buckets for a bounded number of clients.
 #[derive(Debug)]
-pub struct Buckets<K> {
+pub struct TokenBuckets<K> {
     full_at: BTreeMap<K, Duration>,
     capacity: usize,
 }
 
-impl<K: Ord> Buckets<K> {
+impl<K: Ord> TokenBuckets<K> {
     /// Creates an empty set of buckets that tracks at most `capacity` clients.
     pub fn new(capacity: usize) -> Self {
         Self { full_at: BTreeMap::new(), capacity }
@@ -51,51 +51,51 @@ impl<K: Ord> Buckets<K> {
 
     /// Consumes a token for `client`, or returns how long the client must wait. `now` is a
     /// monotonic time with an arbitrary origin.
-    pub fn take(&mut self, client: K, rate: Rate, now: Duration) -> Result<(), Duration> {
-        if rate.cost.is_zero() {
+    pub fn try_acquire(&mut self, client: K, rate: Rate, now: Duration) -> Result<(), Duration> {
+        if rate.refill_interval.is_zero() {
             return Ok(());
         }
 
-        let wait = self.wait(&client, rate, now);
+        let wait = self.retry_after(&client, rate, now);
         if !wait.is_zero() {
             return Err(wait);
         }
 
-        let full_at = self.full_after_request(&client, rate, now);
+        let full_at = self.full_at_after_request(&client, rate, now);
         if !self.full_at.contains_key(&client) && self.full_at.len() >= self.capacity {
-            self.forget_fullest();
+            self.evict_fullest();
         }
         self.full_at.insert(client, full_at);
         Ok(())
     }
 
     /// Returns how long `client` must wait before its next request, without consuming a token.
-    pub fn wait(&self, client: &K, rate: Rate, now: Duration) -> Duration {
-        self.full_after_request(client, rate, now).saturating_sub(now + rate.burst)
+    pub fn retry_after(&self, client: &K, rate: Rate, now: Duration) -> Duration {
+        self.full_at_after_request(client, rate, now).saturating_sub(now + rate.burst)
     }
 
     /// Refunds a token consumed by [`Self::try_acquire`].
     pub fn refund(&mut self, client: &K, rate: Rate) {
         if let Some(full_at) = self.full_at.get_mut(client) {
-            *full_at = full_at.saturating_sub(rate.cost);
+            *full_at = full_at.saturating_sub(rate.refill_interval);
         }
     }
 
     /// Returns the number of clients being tracked.
-    pub fn clients(&self) -> usize {
+    pub fn client_count(&self) -> usize {
         self.full_at.len()
     }
 
-    fn full_after_request(&self, client: &K, rate: Rate, now: Duration) -> Duration {
-        self.full_at.get(client).map_or(now, |full_at| now.max(*full_at)) + rate.cost
+    fn full_at_after_request(&self, client: &K, rate: Rate, now: Duration) -> Duration {
+        self.full_at.get(client).map_or(now, |full_at| now.max(*full_at)) + rate.refill_interval
     }
 
     /// Evicts the fuller half of the buckets, so that a flood of new clients can't reset the bucket
     /// of a rate-limited client.
-    fn forget_fullest(&mut self) {
-        let mut all: Vec<_> = std::mem::take(&mut self.full_at).into_iter().collect();
-        all.sort_by_key(|(_, full_at)| *full_at);
-        self.full_at = all.split_off(all.len().div_ceil(2)).into_iter().collect();
+    fn evict_fullest(&mut self) {
+        let mut buckets: Vec<_> = std::mem::take(&mut self.full_at).into_iter().collect();
+        buckets.sort_by_key(|(_, full_at)| *full_at);
+        self.full_at = buckets.split_off(buckets.len().div_ceil(2)).into_iter().collect();
     }
 }
 
@@ -106,72 +106,72 @@ mod tests {
 
     const RATE: Rate = Rate::per_second(10, Duration::from_secs(2));
 
-    fn admitted(buckets: &mut Buckets<u32>, client: u32, now: Duration) -> usize {
-        (0..100).filter(|_| buckets.take(client, RATE, now).is_ok()).count()
+    fn drain_bucket(buckets: &mut TokenBuckets<u32>, client: u32, now: Duration) -> usize {
+        (0..100).filter(|_| buckets.try_acquire(client, RATE, now).is_ok()).count()
     }
 
     #[test]
-    fn empty_bucket_refuses_until_its_wait_ends() {
-        let mut buckets = Buckets::new(8);
-        assert_eq!(admitted(&mut buckets, 1, Duration::ZERO), 20);
-        let wait = buckets.take(1, RATE, Duration::ZERO).expect_err("an empty bucket");
+    fn empty_bucket_rejects_until_refilled() {
+        let mut buckets = TokenBuckets::new(8);
+        assert_eq!(drain_bucket(&mut buckets, 1, Duration::ZERO), 20);
+        let wait = buckets.try_acquire(1, RATE, Duration::ZERO).expect_err("an empty bucket");
         assert_eq!(wait, Duration::from_millis(100));
-        assert_eq!(admitted(&mut buckets, 2, Duration::ZERO), 20, "another client");
-        assert_eq!(admitted(&mut buckets, 1, wait), 1);
-        assert_eq!(admitted(&mut buckets, 1, Duration::from_secs(3_600)), 20);
+        assert_eq!(drain_bucket(&mut buckets, 2, Duration::ZERO), 20, "another client");
+        assert_eq!(drain_bucket(&mut buckets, 1, wait), 1);
+        assert_eq!(drain_bucket(&mut buckets, 1, Duration::from_secs(3_600)), 20);
     }
 
     #[test]
-    fn rate_per_minute_admits_the_whole_minute_at_once() {
-        let (mut buckets, rate, now) = (Buckets::new(8), Rate::per_minute(10), Duration::ZERO);
-        assert_eq!((0..100).filter(|_| buckets.take(1, rate, now).is_ok()).count(), 10);
-        assert_eq!(buckets.wait(&1, rate, now), Duration::from_secs(6));
+    fn per_minute_rate_allows_full_burst() {
+        let (mut buckets, rate, now) = (TokenBuckets::new(8), Rate::per_minute(10), Duration::ZERO);
+        assert_eq!((0..100).filter(|_| buckets.try_acquire(1, rate, now).is_ok()).count(), 10);
+        assert_eq!(buckets.retry_after(&1, rate, now), Duration::from_secs(6));
     }
 
     #[test]
-    fn refund_admits_one_more_request_and_never_overfills() {
-        let (mut buckets, now) = (Buckets::new(8), Duration::from_secs(9));
-        admitted(&mut buckets, 1, now);
+    fn refund_restores_token_without_exceeding_capacity() {
+        let (mut buckets, now) = (TokenBuckets::new(8), Duration::from_secs(9));
+        drain_bucket(&mut buckets, 1, now);
         buckets.refund(&1, RATE);
-        assert_eq!(admitted(&mut buckets, 1, now), 1);
+        assert_eq!(drain_bucket(&mut buckets, 1, now), 1);
         (0..1_000).for_each(|_| buckets.refund(&1, RATE));
-        assert_eq!(admitted(&mut buckets, 1, now), 20);
+        assert_eq!(drain_bucket(&mut buckets, 1, now), 20);
     }
 
     #[test]
-    fn rate_of_zero_refuses_nothing() {
-        let (mut buckets, rate) = (Buckets::new(8), Rate::per_second(0, RATE.burst));
-        assert!((0..1_000).all(|_| buckets.take(1, rate, Duration::ZERO).is_ok()));
+    fn zero_rate_disables_limit() {
+        let (mut buckets, rate) = (TokenBuckets::new(8), Rate::per_second(0, RATE.burst));
+        assert!((0..1_000).all(|_| buckets.try_acquire(1, rate, Duration::ZERO).is_ok()));
     }
 
     #[test]
-    fn many_new_clients_keep_memory_bounded_and_reset_no_empty_bucket() {
-        let mut buckets = Buckets::new(8);
-        admitted(&mut buckets, 0, Duration::ZERO);
+    fn eviction_bounds_memory_and_keeps_empty_buckets() {
+        let mut buckets = TokenBuckets::new(8);
+        drain_bucket(&mut buckets, 0, Duration::ZERO);
         for client in 1..1_000 {
-            assert_eq!(buckets.take(client, RATE, Duration::ZERO), Ok(()));
-            assert!(buckets.clients() <= 8);
+            assert_eq!(buckets.try_acquire(client, RATE, Duration::ZERO), Ok(()));
+            assert!(buckets.client_count() <= 8);
         }
-        assert_eq!(admitted(&mut buckets, 0, Duration::ZERO), 0);
+        assert_eq!(drain_bucket(&mut buckets, 0, Duration::ZERO), 0);
     }
 
     proptest! {
         #[test]
         fn client_never_exceeds_burst_and_rate(gaps in prop::collection::vec(0..150_u64, 0..400)) {
-            let (mut buckets, mut now, mut count) = (Buckets::new(8), 0, 0);
+            let (mut buckets, mut now, mut count) = (TokenBuckets::new(8), 0, 0);
             for gap in gaps {
                 now += gap;
-                count += u64::from(buckets.take(1, RATE, Duration::from_millis(now)).is_ok());
+                count += u64::from(buckets.try_acquire(1, RATE, Duration::from_millis(now)).is_ok());
                 prop_assert!(count <= 20 + now / 100);
             }
         }
 
         #[test]
-        fn client_below_rate_is_never_refused(gaps in prop::collection::vec(100..500_u64, 0..400)) {
-            let (mut buckets, mut now) = (Buckets::new(8), Duration::ZERO);
+        fn client_below_rate_is_never_rejected(gaps in prop::collection::vec(100..500_u64, 0..400)) {
+            let (mut buckets, mut now) = (TokenBuckets::new(8), Duration::ZERO);
             for gap in gaps {
                 now += Duration::from_millis(gap);
-                prop_assert_eq!(buckets.take(1, RATE, now), Ok(()));
+                prop_assert_eq!(buckets.try_acquire(1, RATE, now), Ok(()));
             }
         }
     }

@@ -8,5 +8,5 @@
 mod buckets;
 mod budget;
 
-pub use buckets::{Buckets, Rate};
-pub use budget::{Budget, Exhausted};
+pub use buckets::{TokenBuckets, Rate};
+pub use budget::{MemoryBudget, BudgetExhausted};

@@ -4,8 +4,8 @@
 //! A region delivers its latest results before its backlog, so the live verdict can keep such an
 //! incident open until the backlog has arrived.
 
-use super::repair::overlap;
-use super::{Cause, KnownIncident, Outage, Repair, Window};
+use super::repair::overlaps;
+use super::{RecomputeCause, ExistingIncident, Outage, IncidentRepair, Window};
 use crate::correlation::{Evaluation, RegionState};
 use crate::time::{TimeDelta, Timestamp};
 use std::collections::BTreeSet;
@@ -29,13 +29,13 @@ pub(super) struct FailureFinder {
 
 impl FailureFinder {
     /// Processes an evaluation that takes effect at time `at`.
-    pub(super) fn follow(&mut self, seen: &Evaluation, at: Timestamp) {
+    pub(super) fn observe(&mut self, evaluation: &Evaluation, at: Timestamp) {
         let was_failing = !self.failing.is_empty();
-        let is_kept = |name: &String| seen.regions.iter().any(|it| it.region == *name);
-        self.failing.retain(is_kept);
+        let is_still_assigned = |name: &String| evaluation.regions.iter().any(|view| view.region == *name);
+        self.failing.retain(is_still_assigned);
 
         let mut has_recovered = false;
-        for view in &seen.regions {
+        for view in &evaluation.regions {
             match view.state {
                 RegionState::Down | RegionState::Degraded => {
                     self.failing.insert(view.region.clone());
@@ -55,24 +55,24 @@ impl FailureFinder {
 
 /// Returns repairs that bring forward the end times of resolved incidents that never reached the
 /// quorum.
-pub fn earlier_ends(
+pub fn end_time_repairs(
     (failures, outages): (&[RegionFailure], &[Outage]),
-    incidents: &[KnownIncident],
+    incidents: &[ExistingIncident],
     window: &Window,
-    cause: Cause,
-) -> Vec<Repair<'static>> {
-    let repair = |incident: &KnownIncident| {
+    cause: RecomputeCause,
+) -> Vec<IncidentRepair<'static>> {
+    let repair = |incident: &ExistingIncident| {
         let is_warning = incident.last_down_at.is_none() && !incident.flaps && !incident.is_rate;
         let ended_at = incident.ended_at.filter(|_| is_warning)?;
-        let is_seen = cause != Cause::Upgrade && incident.is_local && ended_at <= window.range.end;
-        let is_share = cause == Cause::Late && outages.iter().any(|it| overlap(incident, it));
+        let is_local_in_window = cause != RecomputeCause::Upgrade && incident.is_local && ended_at <= window.range.end;
+        let overlaps_late_outage = cause == RecomputeCause::LateResults && outages.iter().any(|outage| overlaps(incident, outage));
 
-        let last = failures.iter().rfind(|failure| failure.started_at < ended_at)?;
+        let last_failure = failures.iter().rfind(|failure| failure.started_at < ended_at)?;
         let is_earlier =
             |at: &Timestamp| (incident.started_at + TimeDelta::MILLISECOND..ended_at).contains(at);
-        let recovered_at = Some(last.ended_at.filter(is_earlier)?);
-        let span = Repair::Span { incident_id: incident.id, started_at: None, recovered_at };
-        (is_seen || is_share).then_some(span)
+        let recovered_at = Some(last_failure.ended_at.filter(is_earlier)?);
+        let span = IncidentRepair::UpdateSpan { incident_id: incident.id, started_at: None, recovered_at };
+        (is_local_in_window || overlaps_late_outage).then_some(span)
     };
     incidents.iter().filter_map(repair).collect()
 }

@@ -30,20 +30,20 @@ mod window;
 
 use crate::correlation::{Evaluation, Verdict};
 use crate::history::{History, RegionAbility};
-use crate::recovery::End;
+use crate::recovery::ResolutionOutcome;
 use crate::time::{TimeDelta, Timestamp};
 use crate::uptime::VerdictChange;
 use std::ops::Range;
 
-pub use failures::{RegionFailure, earlier_ends};
-pub use rates::may_have_rate;
-pub use repair::{KnownIncident, Repair, repairs};
-pub use rewrite::{Correction, Rewrite, rewrite};
-pub use window::{Cause, HOLD_MS, LATE_AFTER_MS, Mark, Window};
+pub use failures::{RegionFailure, end_time_repairs};
+pub use rates::may_have_failure_rate;
+pub use repair::{ExistingIncident, IncidentRepair, plan_repairs};
+pub use rewrite::{Correction, HistoryRewrite, plan_rewrite};
+pub use window::{RecomputeCause, MAX_RESOLUTION_DELAY, LATE_RESULT_THRESHOLD, RecomputeRequest, Window};
 
 /// The verdict history for a time range.
 #[derive(Debug, Clone, Default, PartialEq, Eq)]
-pub struct Record {
+pub struct VerdictHistory {
     /// Verdict changes in chronological order. The first entry is at the start of the range.
     pub changes: Vec<VerdictChange>,
     /// Outages that overlap the range, in chronological order.
@@ -72,20 +72,20 @@ pub struct Outage {
     /// failures overlap.
     pub is_brief: bool,
     /// How the outage ended. A deleted monitor is treated as disabled.
-    pub end: Option<End>,
+    pub end: Option<ResolutionOutcome>,
 }
 
 /// Minimum duration of an outage that is worth a notification. Intermittent failures overlap for
 /// less than this.
-const SHORTEST_NEWS_MS: TimeDelta = TimeDelta::from_millis(2_500);
+const MIN_NOTIFIABLE_OUTAGE: TimeDelta = TimeDelta::from_millis(2_500);
 
 impl Outage {
     /// Returns `true` if users should be notified retrospectively when the live verdict missed this
     /// outage despite timely results.
     ///
     /// Brief overlaps are excluded, because their recovery notification would be misleading.
-    pub fn is_news(&self) -> bool {
-        !self.is_brief && self.ended_at.is_none_or(|end| end - self.started_at >= SHORTEST_NEWS_MS)
+    pub fn is_notifiable(&self) -> bool {
+        !self.is_brief && self.ended_at.is_none_or(|end| end - self.started_at >= MIN_NOTIFIABLE_OUTAGE)
     }
 }
 
@@ -95,18 +95,18 @@ impl Outage {
 /// stored verdicts for the same period. The stored verdicts provide the state before the first
 /// check, and the verdicts that aren't derived from checks (heartbeat monitors and the `agree`
 /// rule).
-pub fn record(mut history: History, stored: &[VerdictChange], window: &Window) -> Record {
-    let checks = region::checks(&mut history, &window.read);
-    let shown: Vec<RegionAbility> =
-        checks.iter().flat_map(|(id, checks)| region::abilities(*id, checks)).collect();
-    history.abilities.extend(shown);
+pub fn compute_history(mut history: History, stored: &[VerdictChange], window: &Window) -> VerdictHistory {
+    let checks = region::take_checks(&mut history, &window.read_range);
+    let proven_abilities: Vec<RegionAbility> =
+        checks.iter().flat_map(|(id, checks)| region::proven_abilities(*id, checks)).collect();
+    history.abilities.extend(proven_abilities);
 
-    let before = verdict_at(stored, window.read.start);
-    let rates = rates::Rates::find(&history, &checks);
+    let initial_verdict = verdict_at(stored, window.read_range.start);
+    let rates = rates::FailureRateTimeline::from_checks(&history, &checks);
     let states = checks.into_iter().map(|(region_id, checks)| {
-        (region_id, region::states(&history, region_id, checks, before, window))
+        (region_id, region::compute_transitions(&history, region_id, checks, initial_verdict, window))
     });
-    sweep::sweep(&history, (&states.collect(), &rates), stored, window)
+    sweep::compute_verdicts(&history, (&states.collect(), &rates), stored, window)
 }
 
 /// Returns the verdict in effect at time `at`.
@@ -120,10 +120,10 @@ fn change_at(changes: &[VerdictChange], at: Timestamp) -> Option<VerdictChange> 
 
 /// Returns the changes within `range`, starting with the verdict at `range.start` and omitting
 /// consecutive duplicates.
-fn within(changes: &[VerdictChange], range: &Range<Timestamp>) -> Vec<VerdictChange> {
+fn clip_to_range(changes: &[VerdictChange], range: &Range<Timestamp>) -> Vec<VerdictChange> {
     let later = changes.iter().filter(|(at, _)| range.start < *at && *at < range.end);
-    let mut found = vec![(range.start, verdict_at(changes, range.start))];
-    found.extend(later);
-    found.dedup_by_key(|(_, verdict)| *verdict);
-    found
+    let mut clipped = vec![(range.start, verdict_at(changes, range.start))];
+    clipped.extend(later);
+    clipped.dedup_by_key(|(_, verdict)| *verdict);
+    clipped
 }

@@ -4,10 +4,10 @@
 //! `stale_after`, the region has no data from the time that its next check was due. Editing a
 //! monitor doesn't interrupt a streak, but pausing it does.
 
-use super::window::{Window, interval_ms};
+use super::window::{Window, interval};
 use crate::correlation::{
-    CheckReport, DISTRUSTED, Newest, RegionState, SILENT, SlotReport, StateRow, StreakCounter,
-    Thresholds, Verdict, shows_ability,
+    CheckReport, DISTRUSTED, LatestCheck, RegionState, AGENT_OFFLINE, SlotReport, StateRow, StreakCounter,
+    Thresholds, Verdict, can_check_target,
 };
 use crate::history::{History, RegionAbility, Revision};
 use crate::ids::RegionId;
@@ -18,10 +18,10 @@ use std::collections::BTreeMap;
 use std::ops::Range;
 
 /// Maximum time that an agent buffers a result before sending it.
-const UNSENT_MS: TimeDelta = TimeDelta::from_secs(3);
+const MAX_SEND_DELAY: TimeDelta = TimeDelta::from_secs(3);
 
 /// A monitor revision number and a check of that revision.
-pub(super) type Check = (i64, CheckReport);
+pub(super) type RevisionCheck = (i64, CheckReport);
 
 /// A change in a region's state.
 #[derive(Debug, Clone)]
@@ -34,99 +34,99 @@ pub(super) struct Transition {
 }
 
 /// State transitions in chronological order, keyed by region ID.
-pub(super) type States = BTreeMap<RegionId, Vec<Transition>>;
+pub(super) type TransitionsByRegion = BTreeMap<RegionId, Vec<Transition>>;
 
 /// Returns a region's transitions up to and including time `at`.
-pub(super) fn past(states: &States, region_id: Option<RegionId>, at: Timestamp) -> &[Transition] {
-    let all = region_id.and_then(|id| states.get(&id)).map_or(&[][..], Vec::as_slice);
-    &all[..all.partition_point(|transition| transition.at <= at)]
+pub(super) fn transitions_until(states: &TransitionsByRegion, region_id: Option<RegionId>, at: Timestamp) -> &[Transition] {
+    let transitions = region_id.and_then(|id| states.get(&id)).map_or(&[][..], Vec::as_slice);
+    &transitions[..transitions.partition_point(|transition| transition.at <= at)]
 }
 
 /// Removes the checks from `history` and returns them by region, sorted by start time.
 ///
 /// Successes within `read_range` that agents reported only as a count are expanded into individual
 /// checks.
-pub(super) fn checks(
+pub(super) fn take_checks(
     history: &mut History,
-    read: &Range<Timestamp>,
-) -> BTreeMap<RegionId, Vec<Check>> {
-    let mut found: BTreeMap<RegionId, Vec<Check>> = BTreeMap::new();
+    read_range: &Range<Timestamp>,
+) -> BTreeMap<RegionId, Vec<RevisionCheck>> {
+    let mut checks_by_region: BTreeMap<RegionId, Vec<RevisionCheck>> = BTreeMap::new();
     for arrival in std::mem::take(&mut history.arrivals) {
-        if let SlotReport::Check(check) = arrival.step {
-            found.entry(arrival.region_id).or_default().push((arrival.revision, check));
+        if let SlotReport::Check(check) = arrival.report {
+            checks_by_region.entry(arrival.region_id).or_default().push((arrival.revision, check));
         }
     }
 
-    for counted in &history.successes {
+    for success_run in &history.successes {
         let mut assignments = history.assignments.iter();
-        let assignment = assignments.rfind(|one| {
-            (one.region_id, one.revision) == (counted.region_id, counted.revision)
-                && one.first_slot <= counted.first_slot
+        let assignment = assignments.rfind(|assignment| {
+            (assignment.region_id, assignment.revision) == (success_run.region_id, success_run.revision)
+                && assignment.first_slot <= success_run.first_slot
         });
         let Some(slots) = assignment.map(|assignment| assignment.slots) else { continue };
-        let first = counted.first_slot.max(slots.first_after(read.start - TimeDelta::MILLISECOND));
-        let last = counted.last_slot.min(slots.first_after(read.end - TimeDelta::MILLISECOND) - 1);
-        let checks = (first..=last).map(|slot| (counted.revision, success(slots.due(slot))));
-        found.entry(counted.region_id).or_default().extend(checks);
+        let first_slot = success_run.first_slot.max(slots.first_after(read_range.start - TimeDelta::MILLISECOND));
+        let last_slot = success_run.last_slot.min(slots.first_after(read_range.end - TimeDelta::MILLISECOND) - 1);
+        let checks = (first_slot..=last_slot).map(|slot| (success_run.revision, successful_check(slots.due_at(slot))));
+        checks_by_region.entry(success_run.region_id).or_default().extend(checks);
     }
 
-    for checks in found.values_mut() {
+    for checks in checks_by_region.values_mut() {
         checks.sort_by_key(|(revision, check)| {
             (check.started_at, *revision, check.confirmation.map(|mark| mark.index))
         });
     }
-    found
+    checks_by_region
 }
 
-fn success(started_at: Timestamp) -> CheckReport {
+fn successful_check(started_at: Timestamp) -> CheckReport {
     let (outcome, reason, message) = (Outcome::Ok, None, None);
     CheckReport { slot: 0, confirmation: None, started_at, outcome, reason, message, failure: None }
 }
 
 /// Returns, for each revision, the first check that proves the region can check the target.
-pub(super) fn abilities(region_id: RegionId, checks: &[Check]) -> Vec<RegionAbility> {
-    let mut first: BTreeMap<i64, Timestamp> = BTreeMap::new();
+pub(super) fn proven_abilities(region_id: RegionId, checks: &[RevisionCheck]) -> Vec<RegionAbility> {
+    let mut first_proven_at: BTreeMap<i64, Timestamp> = BTreeMap::new();
     for (revision, check) in checks {
-        if shows_ability(check.outcome, check.reason.as_deref()) == Some(true) {
-            first.entry(*revision).or_insert(check.started_at);
+        if can_check_target(check.outcome, check.reason.as_deref()) == Some(true) {
+            first_proven_at.entry(*revision).or_insert(check.started_at);
         }
     }
 
-    let ability = |(revision, at)| RegionAbility {
+    let to_ability = |(revision, at)| RegionAbility {
         region_id,
         revision,
         able_at: Some(at),
         has_refused: false,
     };
-    first.into_iter().map(ability).collect()
+    first_proven_at.into_iter().map(to_ability).collect()
 }
 
 /// Computes a region's transitions in chronological order. `initial_verdict` is the verdict before
 /// the first check.
-pub(super) fn states(
+pub(super) fn compute_transitions(
     history: &History,
     region_id: RegionId,
-    checks: Vec<Check>,
-    before: Option<Verdict>,
+    checks: Vec<RevisionCheck>,
+    initial_verdict: Option<Verdict>,
     window: &Window,
 ) -> Vec<Transition> {
     let transitions = Vec::new();
-    let mut timeline = Timeline { history, region_id, last: None, row: None, transitions };
-    if let (Some(verdict), Some(revision)) = (before, history.in_force(window.read.start)) {
-        timeline.begin(revision, verdict, window.read.start - TimeDelta::MILLISECOND);
+    let mut timeline = RegionTimeline { history, region_id, last_check: None, row: None, transitions };
+    if let (Some(verdict), Some(revision)) = (initial_verdict, history.revision_at(window.read_range.start)) {
+        timeline.seed(revision, verdict, window.read_range.start - TimeDelta::MILLISECOND);
     }
 
-    for (number, mut check) in checks {
+    for (revision_number, mut check) in checks {
         let at = check.started_at;
         if check.outcome == Outcome::Fail && history.is_region_distrusted(region_id, at) {
-            (check.outcome, check.reason) = (Outcome::Unsupported, Some(UNTRUSTED.to_owned()));
+            (check.outcome, check.reason) = (Outcome::Unsupported, Some(DISTRUSTED_FAILURE_REASON.to_owned()));
         }
-        if let Some(revision) = judged_by(history, (region_id, number), at) {
-            timeline.count(revision, check);
+        if let Some(revision) = effective_revision(history, (region_id, revision_number), at) {
+            timeline.add_check(revision, check);
         }
     }
 
-    timeline.wait_until(window.complete_through.min(window.read.end));
+    timeline.advance_to(window.complete_through.min(window.read_range.end));
     timeline.transitions
 }
 
@@ -134,73 +134,73 @@ pub(super) fn states(
 ///
 /// An agent keeps running the old revision until it learns of an edit. Such a check is ignored if
 /// the monitor has since been paused, given another target or removed from the region.
-pub(super) fn judged_by(
+pub(super) fn effective_revision(
     history: &History,
-    (region_id, number): (RegionId, i64),
+    (region_id, revision_number): (RegionId, i64),
     at: Timestamp,
 ) -> Option<&Revision> {
-    let checked = history.revision(number)?;
-    let newest = history.revisions.iter().rfind(|one| one.created_at <= at);
-    let Some(later) = newest.filter(|one| one.number > number) else { return Some(checked) };
+    let checked = history.revision(revision_number)?;
+    let latest = history.revisions.iter().rfind(|revision| revision.created_at <= at);
+    let Some(newer) = latest.filter(|revision| revision.number > revision_number) else { return Some(checked) };
 
-    let spec = &later.spec;
-    let mut named = history.regions.iter().filter(|place| spec.regions.contains(&place.name));
-    let has_region = spec.runs_in_all_regions() || named.any(|place| place.id == region_id);
-    let is_running = !later.deleted && spec.enabled;
-    (is_running && has_region && spec.has_same_target(&checked.spec)).then_some(later)
+    let spec = &newer.spec;
+    let mut listed_regions = history.regions.iter().filter(|region| spec.regions.contains(&region.name));
+    let has_region = spec.runs_in_all_regions() || listed_regions.any(|region| region.id == region_id);
+    let is_running = !newer.deleted && spec.enabled;
+    (is_running && has_region && spec.has_same_target(&checked.spec)).then_some(newer)
 }
 
 /// Reason given to a failure that is ignored because its agent was distrusted.
-const UNTRUSTED: &str = "unsupported_distrust";
+const DISTRUSTED_FAILURE_REASON: &str = "unsupported_distrust";
 
-struct Timeline<'a> {
+struct RegionTimeline<'a> {
     history: &'a History,
     region_id: RegionId,
     /// The most recently processed check and its revision.
-    last: Option<(Newest, &'a Revision)>,
+    last_check: Option<(LatestCheck, &'a Revision)>,
     row: Option<StateRow>,
     transitions: Vec<Transition>,
 }
 
-impl<'a> Timeline<'a> {
+impl<'a> RegionTimeline<'a> {
     /// Initialises the region with the state that corresponds to `verdict`. This only matters if
     /// results alternate, because any streak overrides the initial state.
-    fn begin(&mut self, revision: &'a Revision, verdict: Verdict, at: Timestamp) {
-        let (outcome, checks) = match verdict {
+    fn seed(&mut self, revision: &'a Revision, verdict: Verdict, at: Timestamp) {
+        let (outcome, check_count) = match verdict {
             Verdict::Up => (Outcome::Ok, 1),
             Verdict::Degraded => (Outcome::Degraded, 1),
-            Verdict::Down => (Outcome::Fail, Thresholds::of(&revision.spec).fail_after),
+            Verdict::Down => (Outcome::Fail, Thresholds::from_spec(&revision.spec).fail_after),
             Verdict::Unknown => return,
         };
-        for earlier in (0..i64::from(checks)).rev() {
-            self.count(
+        for offset in (0..i64::from(check_count)).rev() {
+            self.add_check(
                 revision,
-                CheckReport { outcome, ..success(at - TimeDelta::from_millis(earlier)) },
+                CheckReport { outcome, ..successful_check(at - TimeDelta::from_millis(offset)) },
             );
         }
     }
 
-    fn count(&mut self, mut revision: &'a Revision, mut check: CheckReport) {
-        self.wait_until(check.started_at);
-        let mut newest = None;
-        if let Some((last, before)) = self.last {
+    fn add_check(&mut self, mut revision: &'a Revision, mut check: CheckReport) {
+        self.advance_to(check.started_at);
+        let mut previous_check = None;
+        if let Some((last, previous_revision)) = self.last_check {
             // The streak counter requires consecutive slots and increasing start times.
             (check.slot, check.started_at) =
                 (last.slot + 1, check.started_at.max(last.started_at + TimeDelta::MILLISECOND));
-            newest = Some(last);
-            if revision.number > before.number {
-                newest = self.revise(revision, last, &check);
+            previous_check = Some(last);
+            if revision.number > previous_revision.number {
+                previous_check = self.switch_revision(revision, last, &check);
             } else {
-                revision = before;
+                revision = previous_revision;
             }
         }
 
         let (slot, started_at) = (check.slot, check.started_at);
-        let thresholds = Thresholds::of(&revision.spec);
-        let mut counter = StreakCounter::new(revision.number, thresholds, self.row.take(), newest);
-        counter.step(&SlotReport::Check(CheckReport { confirmation: None, ..check }), started_at);
+        let thresholds = Thresholds::from_spec(&revision.spec);
+        let mut counter = StreakCounter::new(revision.number, thresholds, self.row.take(), previous_check);
+        counter.record(&SlotReport::Check(CheckReport { confirmation: None, ..check }), started_at);
         self.row = counter.into_row();
-        self.last = Some((Newest { slot, started_at }, revision));
+        self.last_check = Some((LatestCheck { slot, started_at }, revision));
 
         let row = self.row.as_ref();
         let state = row.map_or(RegionState::Up, |row| row.state);
@@ -209,17 +209,17 @@ impl<'a> Timeline<'a> {
             let (reason, message) =
                 row.map(|row| (row.reason.clone(), row.message.clone())).unzip();
             let reason =
-                reason.flatten().map(|it| if it == UNTRUSTED { DISTRUSTED.into() } else { it });
+                reason.flatten().map(|reason| if reason == DISTRUSTED_FAILURE_REASON { DISTRUSTED.into() } else { reason });
             let failure = row.and_then(|row| row.failure.clone());
-            self.enter(Transition { at, state, reason, message: message.flatten(), failure });
+            self.push_transition(Transition { at, state, reason, message: message.flatten(), failure });
         }
     }
 
     /// Carries the state over to a new revision. As with the live verdict, the new revision's first
     /// success is enough to end an outage.
-    fn revise(&mut self, revision: &Revision, last: Newest, check: &CheckReport) -> Option<Newest> {
-        let succeeds = matches!(check.outcome, Outcome::Ok | Outcome::Degraded);
-        if succeeds && self.state() != RegionState::Up {
+    fn switch_revision(&mut self, revision: &Revision, last: LatestCheck, check: &CheckReport) -> Option<LatestCheck> {
+        let is_success = matches!(check.outcome, Outcome::Ok | Outcome::Degraded);
+        if is_success && self.state() != RegionState::Up {
             self.finish_recovery();
             self.row = None;
             return None;
@@ -231,29 +231,29 @@ impl<'a> Timeline<'a> {
         if let Some(row) = &mut self.row {
             (row.revision, row.observed_at) = (revision.number, Some(started_at));
         }
-        Some(Newest { started_at, ..last })
+        Some(LatestCheck { started_at, ..last })
     }
 
     /// Advances to `now`, making the state unknown if the monitor was paused or its results went
     /// stale.
-    fn wait_until(&mut self, now: Timestamp) {
-        let Some((last, revision)) = self.last else { return };
-        let paused = self.history.paused_after(revision.number).filter(|at| *at <= now);
-        let gap = paused.unwrap_or(now) - last.started_at;
-        let is_stale = gap > Thresholds::of(&revision.spec).stale_after_ms;
-        let missed = is_stale.then(|| {
-            let due = last.started_at + interval_ms(&revision.spec).min(gap);
+    fn advance_to(&mut self, now: Timestamp) {
+        let Some((last, revision)) = self.last_check else { return };
+        let paused_at = self.history.paused_after(revision.number).filter(|at| *at <= now);
+        let gap = paused_at.unwrap_or(now) - last.started_at;
+        let is_stale = gap > Thresholds::from_spec(&revision.spec).stale_after;
+        let missed_at = is_stale.then(|| {
+            let due = last.started_at + interval(&revision.spec).min(gap);
             // A revoked agent loses its unsent results, so start the gap at the revocation instead.
-            self.revoked_within(due..now.min(due + UNSENT_MS)).unwrap_or(due)
+            self.first_revocation_in(due..now.min(due + MAX_SEND_DELAY)).unwrap_or(due)
         });
 
-        let Some(at) = missed.or(paused) else { return };
-        if missed.is_none() {
+        let Some(at) = missed_at.or(paused_at) else { return };
+        if missed_at.is_none() {
             self.finish_recovery();
         }
-        (self.last, self.row) = (None, None);
-        let reason = Some(SILENT.to_owned());
-        self.enter(Transition {
+        (self.last_check, self.row) = (None, None);
+        let reason = Some(AGENT_OFFLINE.to_owned());
+        self.push_transition(Transition {
             at,
             state: RegionState::Unknown,
             reason,
@@ -262,18 +262,18 @@ impl<'a> Timeline<'a> {
         });
     }
 
-    fn revoked_within(&self, time: Range<Timestamp>) -> Option<Timestamp> {
-        let own = self.history.revocations.iter().filter(|one| one.region_id == self.region_id);
-        own.map(|one| one.from).filter(|at| time.contains(at)).min()
+    fn first_revocation_in(&self, range: Range<Timestamp>) -> Option<Timestamp> {
+        let revocations = self.history.revocations.iter().filter(|revocation| revocation.region_id == self.region_id);
+        revocations.map(|revocation| revocation.from).filter(|at| range.contains(at)).min()
     }
 
     /// Completes a recovery that was interrupted by an edit or a pause, dating it from the first
     /// successful check.
     fn finish_recovery(&mut self) {
-        let fails = |state| matches!(state, RegionState::Down | RegionState::Degraded);
-        let row = self.row.as_ref().filter(|it| fails(it.state) && it.successes > 0);
-        if let Some(at) = row.and_then(|row| row.streak_began) {
-            self.enter(Transition {
+        let is_failing = |state| matches!(state, RegionState::Down | RegionState::Degraded);
+        let row = self.row.as_ref().filter(|row| is_failing(row.state) && row.successes > 0);
+        if let Some(at) = row.and_then(|row| row.streak_started_at) {
+            self.push_transition(Transition {
                 at,
                 state: RegionState::Up,
                 reason: None,
@@ -287,7 +287,7 @@ impl<'a> Timeline<'a> {
         self.transitions.last().map_or(RegionState::Unknown, |last| last.state)
     }
 
-    fn enter(&mut self, transition: Transition) {
+    fn push_transition(&mut self, transition: Transition) {
         while self.transitions.pop_if(|last| last.at >= transition.at).is_some() {}
         self.transitions.push(transition);
     }

@@ -1,14 +1,14 @@
 //! Reconciles incidents with the verdict history, so that each outage has an incident with the same
 //! time span.
 
-use super::{Cause, Outage, Window};
+use super::{RecomputeCause, Outage, Window};
 use crate::ids::IncidentId;
-use crate::recovery::End;
+use crate::recovery::ResolutionOutcome;
 use crate::time::Timestamp;
 
 /// A stored incident to compare with the verdict history.
 #[derive(Debug, Clone, PartialEq, Eq)]
-pub struct KnownIncident {
+pub struct ExistingIncident {
     pub id: IncidentId,
     pub started_at: Timestamp,
     /// When the outage ended or, failing that, when the incident was resolved. `None` while the
@@ -29,49 +29,49 @@ pub struct KnownIncident {
 
 /// A change that makes the incidents consistent with the verdict history.
 #[derive(Debug, Clone, PartialEq, Eq)]
-pub enum Repair<'a> {
+pub enum IncidentRepair<'a> {
     /// Creates an incident for a finished outage that has none.
-    Missing(&'a Outage),
+    CreateMissing(&'a Outage),
     /// Corrects an incident's start and recovery times, where the history establishes them.
-    Span { incident_id: IncidentId, started_at: Option<Timestamp>, recovered_at: Option<Timestamp> },
+    UpdateSpan { incident_id: IncidentId, started_at: Option<Timestamp>, recovered_at: Option<Timestamp> },
     /// Resolves the open incident at a recovery that the live verdict missed, and opens a new
     /// incident for `next`.
-    Split { recovered_at: Timestamp, end: End, next: &'a Outage },
+    Split { recovered_at: Timestamp, end: ResolutionOutcome, next: &'a Outage },
 }
 
 /// Compares the outages in a window with the incidents that overlap the window, and returns the
 /// repairs needed.
-pub fn repairs<'a>(
+pub fn plan_repairs<'a>(
     outages: &'a [Outage],
-    incidents: &[KnownIncident],
+    incidents: &[ExistingIncident],
     window: &Window,
-    cause: Cause,
-) -> Vec<Repair<'a>> {
-    let is_late = cause == Cause::Late;
+    cause: RecomputeCause,
+) -> Vec<IncidentRepair<'a>> {
+    let is_late = cause == RecomputeCause::LateResults;
     let owners: Vec<Option<IncidentId>> =
-        outages.iter().map(|outage| owner(outage, incidents, window, is_late)).collect();
+        outages.iter().map(|outage| owning_incident(outage, incidents, window, is_late)).collect();
 
     let mut repairs = Vec::new();
     for incident in incidents.iter().filter(|incident| !incident.is_rate) {
-        let own = outages.iter().zip(&owners).filter(|(_, owner)| **owner == Some(incident.id));
-        let own: Vec<&Outage> = own.map(|(outage, _)| outage).collect();
-        let (earlier, own) = own.split_at(notified_outage(incident, &own, window, cause));
-        repairs.extend(of_incident(incident, own, window, cause));
-        repairs.extend(earlier.iter().copied().map(Repair::Missing));
+        let matched = outages.iter().zip(&owners).filter(|(_, owner)| **owner == Some(incident.id));
+        let matched: Vec<&Outage> = matched.map(|(outage, _)| outage).collect();
+        let (earlier, retained) = matched.split_at(notified_outage_index(incident, &matched, window, cause));
+        repairs.extend(repairs_for_incident(incident, retained, window, cause));
+        repairs.extend(earlier.iter().copied().map(IncidentRepair::CreateMissing));
     }
 
     let is_missing = |(outage, owner): &(&Outage, &Option<IncidentId>)| {
         // A brief overlap of regional failures is already reported by the incident below the
         // quorum.
-        let was_seen = (!is_late && !outage.is_news()) || outage.worst.is_rate();
+        let already_reported = (!is_late && !outage.is_notifiable()) || outage.worst.is_failure_rate();
         // The live verdict may have treated the outage as part of a failure rate incident.
-        let reports = |incident: &KnownIncident| was_seen || (incident.is_rate && !is_late);
-        let is_known = incidents.iter().any(|it| reports(it) && overlap(it, outage));
-        owner.is_none() && outage.ended_at.is_some() && !is_known && cause != Cause::Upgrade
+        let covers_outage = |incident: &ExistingIncident| already_reported || (incident.is_rate && !is_late);
+        let is_covered = incidents.iter().any(|incident| covers_outage(incident) && overlaps(incident, outage));
+        owner.is_none() && outage.ended_at.is_some() && !is_covered && cause != RecomputeCause::Upgrade
     };
 
     let missing = outages.iter().zip(&owners).filter(is_missing);
-    repairs.extend(missing.map(|(outage, _)| Repair::Missing(outage)));
+    repairs.extend(missing.map(|(outage, _)| IncidentRepair::CreateMissing(outage)));
     repairs
 }
 
@@ -79,52 +79,52 @@ pub fn repairs<'a>(
 ///
 /// While the system is offline, a notification may be delayed until a later outage. The incident
 /// then belongs to that later outage.
-fn notified_outage(
-    incident: &KnownIncident,
-    own: &[&Outage],
+fn notified_outage_index(
+    incident: &ExistingIncident,
+    outages: &[&Outage],
     window: &Window,
-    cause: Cause,
+    cause: RecomputeCause,
 ) -> usize {
     let may_move =
-        !incident.flaps && cause != Cause::Upgrade && window.range.start <= incident.started_at;
+        !incident.flaps && cause != RecomputeCause::Upgrade && window.range.start <= incident.started_at;
     let notified_at = if may_move { incident.notified_at } else { None };
-    let begins =
+    let started_before_notification =
         |outage: &&Outage| outage.follows_recovery && Some(outage.started_at) <= notified_at;
-    own.iter().rposition(begins).unwrap_or(0)
+    outages.iter().rposition(started_before_notification).unwrap_or(0)
 }
 
 /// Returns the repairs for an incident that overlaps `outages`. Unless the incident is flapping, it
 /// keeps only the outages before the first recovery.
-fn of_incident<'a>(
-    incident: &KnownIncident,
-    own: &[&'a Outage],
+fn repairs_for_incident<'a>(
+    incident: &ExistingIncident,
+    outages: &[&'a Outage],
     window: &Window,
-    cause: Cause,
-) -> Vec<Repair<'a>> {
-    let (Some(&first), Some(&last)) = (own.first(), own.last()) else { return Vec::new() };
-    let (started_at, recovered_at) = span(incident, (first, last), window);
-    let span = |recovered_at| Repair::Span { incident_id: incident.id, started_at, recovered_at };
+    cause: RecomputeCause,
+) -> Vec<IncidentRepair<'a>> {
+    let (Some(&first), Some(&last)) = (outages.first(), outages.last()) else { return Vec::new() };
+    let (started_at, recovered_at) = observed_span(incident, (first, last), window);
+    let update_span = |recovered_at| IncidentRepair::UpdateSpan { incident_id: incident.id, started_at, recovered_at };
 
     let is_open = incident.ended_at.is_none();
-    let may_split = !incident.flaps && cause != Cause::Upgrade;
-    let recovers_before = |place: &usize| may_split && own[*place].follows_recovery;
-    let Some(second) = (1..own.len()).find(recovers_before) else {
-        return vec![span(recovered_at)];
+    let may_split = !incident.flaps && cause != RecomputeCause::Upgrade;
+    let follows_recovery = |index: &usize| may_split && outages[*index].follows_recovery;
+    let Some(first_split) = (1..outages.len()).find(follows_recovery) else {
+        return vec![update_span(recovered_at)];
     };
 
-    let recovered_at = own[second - 1].ended_at;
-    let newest = (1..own.len()).rfind(recovers_before).filter(|_| is_open);
-    let over = &own[second..newest.unwrap_or(own.len())];
-    let mut repairs = match newest.zip(recovered_at).zip(own[second - 1].end) {
-        Some(((place, at), end)) => {
-            vec![span(None), Repair::Split { recovered_at: at, end, next: own[place] }]
+    let recovered_at = outages[first_split - 1].ended_at;
+    let last_split = (1..outages.len()).rfind(follows_recovery).filter(|_| is_open);
+    let detached = &outages[first_split..last_split.unwrap_or(outages.len())];
+    let mut repairs = match last_split.zip(recovered_at).zip(outages[first_split - 1].end) {
+        Some(((index, at), end)) => {
+            vec![update_span(None), IncidentRepair::Split { recovered_at: at, end, next: outages[index] }]
         }
-        None => vec![span(recovered_at)],
+        None => vec![update_span(recovered_at)],
     };
 
     // Skip outages that continue beyond the window, because the next window creates their
     // incidents.
-    repairs.extend(over.iter().copied().filter(|it| it.ended_at.is_some()).map(Repair::Missing));
+    repairs.extend(detached.iter().copied().filter(|outage| outage.ended_at.is_some()).map(IncidentRepair::CreateMissing));
     repairs
 }
 
@@ -132,45 +132,45 @@ fn of_incident<'a>(
 ///
 /// An incident that stayed open while no results were arriving doesn't cover a separate outage that
 /// started and ended during that gap.
-fn owner(
+fn owning_incident(
     outage: &Outage,
-    incidents: &[KnownIncident],
+    incidents: &[ExistingIncident],
     window: &Window,
     is_late: bool,
 ) -> Option<IncidentId> {
-    let reports = |incident: &&KnownIncident| {
+    let covers_outage = |incident: &&ExistingIncident| {
         let is_separate = |down_at: Timestamp| {
             is_late && down_at < outage.started_at && outage.ended_at.is_some() && !incident.flaps
         };
         // Ignore incidents that start after the window, because the outage may not last until then.
         incident.started_at <= window.range.end
-            && overlap(incident, outage)
+            && overlaps(incident, outage)
             && incident
                 .last_down_at
                 .is_some_and(|at| !is_separate(at.max(incident.notified_at.unwrap_or(at))))
     };
-    incidents.iter().filter(reports).max_by_key(|one| (one.started_at, one.id)).map(|one| one.id)
+    incidents.iter().filter(covers_outage).max_by_key(|incident| (incident.started_at, incident.id)).map(|incident| incident.id)
 }
 
-pub(super) fn overlap(incident: &KnownIncident, outage: &Outage) -> bool {
+pub(super) fn overlaps(incident: &ExistingIncident, outage: &Outage) -> bool {
     outage.ended_at.is_none_or(|end| incident.started_at <= end)
         && incident.ended_at.is_none_or(|end| outage.started_at <= end)
 }
 
 /// Returns an incident's start and end times, where the window establishes them. The incident may
 /// include other outages before or after the window.
-fn span(
-    incident: &KnownIncident,
+fn observed_span(
+    incident: &ExistingIncident,
     (first, last): (&Outage, &Outage),
     window: &Window,
 ) -> (Option<Timestamp>, Option<Timestamp>) {
     let range = &window.range;
-    let sees_start = first.started_at < incident.started_at
+    let is_start_known = first.started_at < incident.started_at
         || (range.start < first.started_at && range.start <= incident.started_at);
-    let sees_end = |end: &Timestamp| {
+    let is_end_known = |end: &Timestamp| {
         window.is_last()
-            || incident.ended_at.is_some_and(|known| known <= range.end)
+            || incident.ended_at.is_some_and(|ended_at| ended_at <= range.end)
             || (!incident.flaps && incident.last_down_at <= Some(*end))
     };
-    (sees_start.then_some(first.started_at), last.ended_at.filter(sees_end))
+    (is_start_known.then_some(first.started_at), last.ended_at.filter(is_end_known))
 }

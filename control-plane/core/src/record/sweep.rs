@@ -2,9 +2,9 @@
 
 use super::failures::FailureFinder;
 use super::outages::OutageFinder;
-use super::rates::Rates;
-use super::region::{States, past};
-use super::{Record, Window, change_at, verdict_at, within};
+use super::rates::FailureRateTimeline;
+use super::region::{TransitionsByRegion, transitions_until};
+use super::{VerdictHistory, Window, change_at, verdict_at, clip_to_range};
 use crate::correlation::{
     DISTRUSTED, Evaluation, RegionState, RegionView, Thresholds, Verdict, evaluate_votes,
 };
@@ -14,44 +14,44 @@ use crate::uptime::VerdictChange;
 use hyperverge_protocol::monitor::{Kind, MonitorSpec};
 use std::collections::BTreeSet;
 
-pub(super) fn sweep(
+pub(super) fn compute_verdicts(
     history: &History,
-    (states, rates): (&States, &Rates),
+    (states, rates): (&TransitionsByRegion, &FailureRateTimeline),
     stored: &[VerdictChange],
     window: &Window,
-) -> Record {
-    let mut moments: BTreeSet<Timestamp> = history.turns().into_iter().collect();
-    moments.extend(states.values().flatten().map(|transition| transition.at));
-    moments.extend(rates.moments());
-    moments.extend(stored.iter().map(|(since, _)| *since).chain([window.read.start]));
+) -> VerdictHistory {
+    let mut change_times: BTreeSet<Timestamp> = history.change_times().into_iter().collect();
+    change_times.extend(states.values().flatten().map(|transition| transition.at));
+    change_times.extend(rates.change_times());
+    change_times.extend(stored.iter().map(|(since, _)| *since).chain([window.read_range.start]));
 
-    let (mut changes, mut finder) = (Vec::new(), OutageFinder::new(states));
-    let mut regions = FailureFinder::default();
-    for at in moments.range(window.read.clone()).copied() {
-        let revision = history.in_force(at).filter(|revision| revision.spec.enabled);
+    let (mut changes, mut outage_finder) = (Vec::new(), OutageFinder::new(states));
+    let mut failure_finder = FailureFinder::default();
+    for at in change_times.range(window.read_range.clone()).copied() {
+        let revision = history.revision_at(at).filter(|revision| revision.spec.enabled);
         let spec = revision.map(|revision| &revision.spec);
-        let checked = spec.filter(|spec| spec.kind != Kind::Heartbeat);
-        let evaluation = checked.map(|spec| evaluation(history, (states, rates), spec, at));
-        let written = verdict_at(stored, at);
+        let probed_spec = spec.filter(|spec| spec.kind != Kind::Heartbeat);
+        let evaluation = probed_spec.map(|spec| evaluate_at(history, (states, rates), spec, at));
+        let stored_verdict = verdict_at(stored, at);
         let verdict = match (&evaluation, spec) {
-            (Some(seen), Some(spec)) if differ(spec, seen, written) => written,
-            (Some(seen), _) => Some(seen.verdict),
-            (None, job) => job.and(written),
+            (Some(evaluation), Some(spec)) if regions_disagreed(spec, evaluation, stored_verdict) => stored_verdict,
+            (Some(evaluation), _) => Some(evaluation.verdict),
+            (None, heartbeat_spec) => heartbeat_spec.and(stored_verdict),
         };
         changes.push((at, verdict));
 
         if at < window.range.end {
-            if let Some(seen) = &evaluation {
-                regions.follow(seen, at);
+            if let Some(evaluation) = &evaluation {
+                failure_finder.observe(evaluation, at);
             }
-            finder.follow(checked.zip(evaluation), at);
+            outage_finder.observe(probed_spec.zip(evaluation), at);
         }
     }
 
     changes.dedup_by_key(|(_, verdict)| *verdict);
-    skip_first_wait(&mut changes, history, window);
+    clear_initial_unknown(&mut changes, history, window);
 
-    let (start, mut outages) = (window.range.start, finder.outages);
+    let (start, mut outages) = (window.range.start, outage_finder.outages);
     outages.retain(|outage| outage.ended_at.is_none_or(|at| at > start));
     if let (Some(first), Some((since, Some(Verdict::Down)))) =
         (outages.first_mut().filter(|first| first.started_at <= start), change_at(stored, start))
@@ -59,32 +59,32 @@ pub(super) fn sweep(
         first.started_at = first.started_at.min(since);
     }
 
-    let mut failures = regions.failures;
+    let mut failures = failure_finder.failures;
     failures.retain(|failure| failure.ended_at.is_none_or(|at| at > start));
-    Record { changes: within(&changes, &window.range), outages, failures }
+    VerdictHistory { changes: clip_to_range(&changes, &window.range), outages, failures }
 }
 
 /// Returns `true` if the regions were healthy but their responses violated the monitor's `agree`
 /// rule.
-fn differ(spec: &MonitorSpec, seen: &Evaluation, written: Option<Verdict>) -> bool {
-    !spec.agree.is_empty() && seen.verdict == Verdict::Up && written == Some(Verdict::Degraded)
+fn regions_disagreed(spec: &MonitorSpec, evaluation: &Evaluation, stored_verdict: Option<Verdict>) -> bool {
+    !spec.agree.is_empty() && evaluation.verdict == Verdict::Up && stored_verdict == Some(Verdict::Degraded)
 }
 
-fn evaluation(
+fn evaluate_at(
     history: &History,
-    (states, rates): (&States, &Rates),
+    (states, rates): (&TransitionsByRegion, &FailureRateTimeline),
     spec: &MonitorSpec,
     at: Timestamp,
 ) -> Evaluation {
-    let view = |region: PastRegion<'_>| {
-        let transition = past(states, region.id, at).last();
+    let to_vote = |region: PastRegion<'_>| {
+        let transition = transitions_until(states, region.id, at).last();
         let mut view = RegionView {
             region: region.name,
             region_id: region.id,
-            state: transition.map_or(RegionState::Unknown, |one| one.state),
-            since: transition.map(|one| one.at),
-            reason: transition.and_then(|one| one.reason.clone()),
-            message: transition.and_then(|one| one.message.clone()),
+            state: transition.map_or(RegionState::Unknown, |latest| latest.state),
+            since: transition.map(|latest| latest.at),
+            reason: transition.and_then(|latest| latest.reason.clone()),
+            message: transition.and_then(|latest| latest.message.clone()),
             failure: transition.and_then(|transition| transition.failure.clone()),
         };
         if region.id.is_some_and(|id| history.is_region_distrusted(id, at)) {
@@ -97,25 +97,25 @@ fn evaluation(
                 ..view
             };
         }
-        (rates.apply(view, at), region.no_vote.is_none())
+        (rates.apply(view, at), region.vote_exclusion.is_none())
     };
-    evaluate_votes(history.regions_at(spec, at).into_iter().map(view), spec.policy.quorum)
+    evaluate_votes(history.regions_at(spec, at).into_iter().map(to_vote), spec.policy.quorum)
 }
 
 /// Clears the `Unknown` verdict while a new or resumed monitor waits for its first checks, unless
 /// the wait exceeds `stale_after`.
-fn skip_first_wait(changes: &mut [VerdictChange], history: &History, window: &Window) {
-    for place in 0..changes.len() {
-        let (at, verdict) = changes[place];
-        let enabled = |at| history.in_force(at).filter(|revision| revision.spec.enabled);
-        let Some(begun) = enabled(at).filter(|_| enabled(at - TimeDelta::MILLISECOND).is_none())
+fn clear_initial_unknown(changes: &mut [VerdictChange], history: &History, window: &Window) {
+    for index in 0..changes.len() {
+        let (at, verdict) = changes[index];
+        let enabled_revision_at = |at| history.revision_at(at).filter(|revision| revision.spec.enabled);
+        let Some(newly_enabled) = enabled_revision_at(at).filter(|_| enabled_revision_at(at - TimeDelta::MILLISECOND).is_none())
         else {
             continue;
         };
-        let until = changes.get(place + 1).map_or(window.complete_through, |(next, _)| *next);
-        let is_short = until - at <= Thresholds::of(&begun.spec).stale_after_ms;
+        let until = changes.get(index + 1).map_or(window.complete_through, |(next, _)| *next);
+        let is_short = until - at <= Thresholds::from_spec(&newly_enabled.spec).stale_after;
         if verdict == Some(Verdict::Unknown) && is_short {
-            changes[place].1 = None;
+            changes[index].1 = None;
         }
     }
 }

@@ -7,17 +7,17 @@ use serde::{Deserialize, Serialize};
 
 /// How an incident was resolved: with or without a recovery.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
-pub enum End {
+pub enum ResolutionOutcome {
     Recovered(Proof),
     /// The incident was closed even though the subject may still be failing.
-    Unrecovered(Ending),
+    Unrecovered(ClosureReason),
 }
 
 /// The category of an incident's resolution.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub enum EndKind {
     Recovered,
-    NoLongerWatched,
+    NoLongerMonitored,
     Superseded,
 }
 words!(
@@ -25,85 +25,85 @@ words!(
     EndKind,
     "kind of end",
     Recovered = "recovered",
-    NoLongerWatched = "no_longer_watched",
+    NoLongerMonitored = "no_longer_watched",
     Superseded = "superseded"
 );
 
 /// The reason that an incident was closed without a recovery.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
-pub enum Ending {
+pub enum ClosureReason {
     /// The subject was deleted, removed or revoked.
     Deleted,
     Disabled,
     /// The rule that detected the failure was disabled or no longer applies.
-    RuleOff,
+    RuleDisabled,
     /// Every region that reported the failure was removed or revoked.
-    Rescoped,
+    RegionsRemoved,
     /// The incident was restored from a backup taken before anyone was notified. If the target is
     /// still failing, the next checks open a new incident.
-    Restored,
+    BackupRestored,
     /// There is no remaining source of data about the subject.
     Unobserved,
     /// The quorum now exceeds the number of failing regions.
-    Quorum,
+    QuorumRaised,
     /// Only distrusted agents reported the failure.
     Distrusted,
     /// A slowdown lasted so long that it became the new baseline.
-    Usual,
+    NewBaseline,
     /// The subject was edited, so the failure no longer applies.
-    Changed,
+    SubjectChanged,
 }
 words!(
     /// The reason that an incident was resolved without a recovery.
-    Ending as EndReason,
+    ClosureReason as EndReason,
     "reason of an end",
     Deleted = "deleted",
     Disabled = "disabled",
-    RuleOff = "rule_off",
-    Rescoped = "rescoped",
-    Restored = "restored",
+    RuleDisabled = "rule_off",
+    RegionsRemoved = "rescoped",
+    BackupRestored = "restored",
     Unobserved = "unobserved",
-    Quorum = "quorum",
+    QuorumRaised = "quorum",
     Distrusted = "distrusted",
-    Usual = "usual",
-    Changed = "changed"
+    NewBaseline = "usual",
+    SubjectChanged = "changed"
 );
 
-impl Ending {
+impl ClosureReason {
     /// Returns the reason that editing a monitor closes its incident, or `None` if the incident
     /// stays open.
-    pub fn of(before: &MonitorSpec, after: &MonitorSpec) -> Option<Self> {
+    pub fn from_spec_change(before: &MonitorSpec, after: &MonitorSpec) -> Option<Self> {
         (before.enabled && !after.enabled).then_some(Self::Disabled)
     }
 
     pub fn kind(self) -> EndKind {
         match self {
-            Self::Quorum | Self::Distrusted | Self::Usual | Self::Changed => EndKind::Superseded,
-            _ => EndKind::NoLongerWatched,
+            Self::QuorumRaised | Self::Distrusted | Self::NewBaseline | Self::SubjectChanged => EndKind::Superseded,
+            _ => EndKind::NoLongerMonitored,
         }
     }
 }
 
 /// The stored form of a [`ResolutionOutcome`].
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize)]
-pub struct EndFacts {
+pub struct StoredResolution {
     pub kind: EndKind,
     #[serde(default, skip_serializing_if = "Option::is_none")]
-    pub reason: Option<Ending>,
+    pub reason: Option<ClosureReason>,
 }
 
-impl EndFacts {
+impl StoredResolution {
     /// Returns `true` if the incident was closed because its subject was deleted or disabled.
     pub fn is_stopped(self) -> bool {
-        matches!(self.reason, Some(Ending::Deleted | Ending::Disabled))
+        matches!(self.reason, Some(ClosureReason::Deleted | ClosureReason::Disabled))
     }
 }
 
-impl From<End> for EndFacts {
-    fn from(end: End) -> Self {
-        match end {
-            End::Recovered(_) => Self { kind: EndKind::Recovered, reason: None },
-            End::Unrecovered(ending) => Self { kind: ending.kind(), reason: Some(ending) },
+impl From<ResolutionOutcome> for StoredResolution {
+    fn from(outcome: ResolutionOutcome) -> Self {
+        match outcome {
+            ResolutionOutcome::Recovered(_) => Self { kind: EndKind::Recovered, reason: None },
+            ResolutionOutcome::Unrecovered(reason) => Self { kind: reason.kind(), reason: Some(reason) },
         }
     }
 }

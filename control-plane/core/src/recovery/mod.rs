@@ -3,6 +3,6 @@
 mod end;
 mod proof;
 
-pub use end::{End, EndFacts, EndKind, Ending};
+pub use end::{ResolutionOutcome, StoredResolution, EndKind, ClosureReason};
 pub(crate) use proof::Observation;
 pub use proof::{FailedRegion, Proof};

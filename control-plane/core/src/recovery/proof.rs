@@ -41,13 +41,13 @@ impl Proof {
 
     /// Returns a proof if the checks from any `failed` region have improved. If `failed` is empty,
     /// any region that is up is sufficient.
-    pub(crate) fn of_regions(failed: &[FailedRegion], regions: &[RegionView]) -> Option<Self> {
+    pub(crate) fn from_regions(failed: &[FailedRegion], regions: &[RegionView]) -> Option<Self> {
         let has_improved = |view: &RegionView| {
-            let before = failed.iter().find(|it| it.region == view.region).map(|it| it.state);
-            match (view.state, before) {
+            let previous = failed.iter().find(|failure| failure.region == view.region).map(|failure| failure.state);
+            match (view.state, previous) {
                 (RegionState::Up | RegionState::Degraded, None) => failed.is_empty(),
                 (RegionState::Up, Some(_)) => true,
-                (RegionState::Degraded, Some(before)) => before != RegionState::Degraded,
+                (RegionState::Degraded, Some(previous)) => previous != RegionState::Degraded,
                 (RegionState::Down | RegionState::Unknown, _) => false,
             }
         };
@@ -57,7 +57,7 @@ impl Proof {
 
 impl FailedRegion {
     /// Returns the `regions` that are in one of the given `states`.
-    pub fn among(regions: &[RegionView], states: &[RegionState]) -> Vec<Self> {
+    pub fn filter_by_state(regions: &[RegionView], states: &[RegionState]) -> Vec<Self> {
         let failed = regions.iter().filter(|view| states.contains(&view.state));
         failed.map(|view| Self { region: view.region.clone(), state: view.state }).collect()
     }

@@ -5,7 +5,7 @@ mod outages;
 mod schedule;
 mod tally;
 
-pub use groups::{group_labels, label_values};
-pub use outages::{ReportedOutage, outages};
+pub use groups::{select_group_labels, count_label_values};
+pub use outages::{ReportedOutage, list_outages};
 pub use schedule::{ScheduleSpec, retry_at};
-pub use tally::{Mean, Tally};
+pub use tally::{MeanDuration, ReportTotals};

@@ -1,71 +1,71 @@
 //! Lists a monitor's outages and matches them to incidents.
 
 use crate::time::{TimeDelta, Timestamp};
-use crate::uptime::{CorrectionKind, MonitorPast, OutageIncident, State, Timeline, overlap};
+use crate::uptime::{CorrectionKind, MonitorHistory, OutageIncident, State, Timeline, intersection};
 use std::ops::Range;
 
 /// An outage that overlaps the reporting period.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct ReportedOutage<'a> {
     /// The outage's full time range. An ongoing outage ends at `i64::MAX`.
-    pub time: Range<Timestamp>,
+    pub range: Range<Timestamp>,
     /// The duration that counts as downtime in the report.
-    pub counted_ms: TimeDelta,
+    pub downtime: TimeDelta,
     /// Whether the outage was added manually rather than detected by a check.
-    pub is_added: bool,
+    pub is_manual: bool,
     /// Time to recovery. Pausing or deleting the monitor, changing its quorum and missing data
     /// don't count as recoveries.
-    pub recovered_after_ms: Option<TimeDelta>,
+    pub recovered_after: Option<TimeDelta>,
     pub incident: Option<&'a OutageIncident>,
-    pub acknowledged_after_ms: Option<TimeDelta>,
+    pub acknowledged_after: Option<TimeDelta>,
 }
 
 /// Returns the outages that overlap `periods` in chronological order, including excluded outages
 /// and outages during maintenance.
-pub fn outages<'a>(
-    past: &MonitorPast,
+pub fn list_outages<'a>(
+    history: &MonitorHistory,
     incidents: &'a [OutageIncident],
-    times: &[Range<Timestamp>],
+    periods: &[Range<Timestamp>],
 ) -> Vec<ReportedOutage<'a>> {
-    let added = Timeline::during(&past.times(CorrectionKind::Outage), State::Down);
-    let (all, counted) = (past.record.zip(&added, Ord::max), past.corrected().within(times));
+    let manual_outages = Timeline::from_ranges(&history.correction_ranges(CorrectionKind::Outage), State::Down);
+    let (timeline, corrected) = (history.verdicts.zip_with(&manual_outages, Ord::max), history.corrected_timeline().restrict_to(periods));
 
-    let mut found: Vec<ReportedOutage<'_>> = Vec::new();
-    for mut time in all.outages(Timestamp::MIN..Timestamp::MAX) {
-        let incident = incidents.iter().find(|it| !overlap(&it.time, &time).is_empty());
+    let mut reported: Vec<ReportedOutage<'_>> = Vec::new();
+    for mut range in timeline.outages(Timestamp::MIN..Timestamp::MAX) {
+        let incident = incidents.iter().find(|incident| !intersection(&incident.time, &range).is_empty());
         let has_same_incident =
-            |it: &ReportedOutage<'_>| incident.is_some() && it.incident == incident;
+            |outage: &ReportedOutage<'_>| incident.is_some() && outage.incident == incident;
 
         // Merge with the previous outage if only missing data separates the two.
-        let earlier = found.pop_if(|last| {
+        let earlier = reported.pop_if(|last| {
             has_same_incident(last)
-                && all.spent(last.time.end..time.start).known() == TimeDelta::ZERO
+                && timeline.time_spent(last.range.end..range.start).known_time() == TimeDelta::ZERO
         });
-        time.start = earlier.map_or(time.start, |earlier| earlier.time.start);
+        range.start = earlier.map_or(range.start, |earlier| earlier.range.start);
         let is_unresolved =
-            all.spans(time.end..Timestamp::MAX).all(|(_, it)| it == State::Unresolved);
-        if is_unresolved && incident.is_some_and(|it| it.time.end == Timestamp::MAX) {
-            time.end = Timestamp::MAX;
+            timeline.spans(range.end..Timestamp::MAX).all(|(_, state)| state == State::Unresolved);
+        if is_unresolved && incident.is_some_and(|incident| incident.time.end == Timestamp::MAX) {
+            range.end = Timestamp::MAX;
         }
 
         // A flapping monitor has several outages in one incident. Attribute the acknowledgement to
         // the first outage only.
-        let first = incident.filter(|_| !found.last().is_some_and(has_same_incident));
-        let acknowledged_at = first.and_then(|it| it.acknowledged_at);
-        let is_unrecovered = incident.is_some_and(|it| it.is_unrecovered);
-        let has_recovered = (matches!(all.at(time.end), State::Up | State::Degraded)
+        let new_incident = incident.filter(|_| !reported.last().is_some_and(has_same_incident));
+        let acknowledged_at = new_incident.and_then(|incident| incident.acknowledged_at);
+        let is_unrecovered = incident.is_some_and(|incident| incident.is_unrecovered);
+        let has_recovered = (matches!(timeline.state_at(range.end), State::Up | State::Degraded)
             && !is_unrecovered)
-            || added.at(time.end - TimeDelta::MILLISECOND) == State::Down;
-        found.push(ReportedOutage {
-            counted_ms: counted.spent(time.clone()).down,
-            is_added: past.record.outages(time.clone()).next().is_none(),
-            recovered_after_ms: has_recovered.then(|| time.end - time.start),
-            acknowledged_after_ms: acknowledged_at.map(|at| (at - time.start).max(TimeDelta::ZERO)),
+            || manual_outages.state_at(range.end - TimeDelta::MILLISECOND) == State::Down;
+        reported.push(ReportedOutage {
+            downtime: corrected.time_spent(range.clone()).down,
+            is_manual: history.verdicts.outages(range.clone()).next().is_none(),
+            recovered_after: has_recovered.then(|| range.end - range.start),
+            acknowledged_after: acknowledged_at.map(|at| (at - range.start).max(TimeDelta::ZERO)),
             incident,
-            time,
+            range,
         });
     }
 
-    found.retain(|outage| times.iter().any(|time| !overlap(time, &outage.time).is_empty()));
-    found
+    reported.retain(|outage| periods.iter().any(|period| !intersection(period, &outage.range).is_empty()));
+    reported
 }

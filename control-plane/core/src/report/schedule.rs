@@ -1,10 +1,10 @@
 //! Schedules for emailing a report after each day, week or month.
 
 use crate::calendar::{Calendar, CalendarUnit};
-use crate::notification::suppression::line_problem;
-use crate::notification::{Labels, check_recipients, check_time_zone, list};
+use crate::notification::suppression::validate_single_line;
+use crate::notification::{Labels, validate_recipients, validate_time_zone, string_or_list};
 use crate::selection::Selection;
-use crate::status_page::TITLE_CHARS;
+use crate::status_page::MAX_TITLE_CHARS;
 use crate::time::{TimeDelta, Timestamp};
 use hyperverge_protocol::json::trimmed;
 use hyperverge_protocol::limits::MAX_NAME_BYTES;
@@ -13,11 +13,11 @@ use hyperverge_protocol::problem::FieldProblem;
 use serde::{Deserialize, Deserializer, Serialize, de};
 use std::ops::Range;
 
-const MINUTE_MS: TimeDelta = TimeDelta::from_mins(1);
+const MINUTE: TimeDelta = TimeDelta::from_mins(1);
 /// Delay between the end of a period and its report, which allows late results to be included.
-const DELAY_MS: TimeDelta = TimeDelta::from_mins(60);
+const REPORT_DELAY: TimeDelta = TimeDelta::from_mins(60);
 /// Maximum number of delivery attempts, which span about three days.
-const ATTEMPTS: i64 = 75;
+const MAX_ATTEMPTS: i64 = 75;
 
 /// A schedule that emails a report one hour after the end of each period.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
@@ -32,10 +32,10 @@ pub struct ScheduleSpec {
     #[serde(default, deserialize_with = "trimmed")]
     pub title: Option<String>,
     /// The recipients' email addresses. Each recipient receives a separate email.
-    #[serde(deserialize_with = "list")]
+    #[serde(deserialize_with = "string_or_list")]
     pub to: Vec<String>,
     /// The period that each report covers. Defaults to `month`.
-    #[serde(default, deserialize_with = "unit")]
+    #[serde(default, deserialize_with = "deserialize_unit")]
     pub every: CalendarUnit,
     /// The time zone in which periods start and end. Defaults to UTC.
     #[serde(default, deserialize_with = "trimmed")]
@@ -55,8 +55,8 @@ pub struct ScheduleSpec {
     pub public: bool,
 }
 
-fn unit<'de, D: Deserializer<'de>>(deserializer: D) -> Result<CalendarUnit, D::Error> {
-    CalendarUnit::written(&String::deserialize(deserializer)?).map_err(de::Error::custom)
+fn deserialize_unit<'de, D: Deserializer<'de>>(deserializer: D) -> Result<CalendarUnit, D::Error> {
+    CalendarUnit::parse_lenient(&String::deserialize(deserializer)?).map_err(de::Error::custom)
 }
 
 impl ScheduleSpec {
@@ -70,20 +70,20 @@ impl ScheduleSpec {
 
     /// Returns the first period whose report is due after the given time, and the report's due
     /// time.
-    pub fn next(&self, after: Timestamp) -> (Range<Timestamp>, Timestamp) {
-        let period = self.calendar().period(self.every, after - DELAY_MS);
-        let due_at = period.end + DELAY_MS;
+    pub fn next_report(&self, after: Timestamp) -> (Range<Timestamp>, Timestamp) {
+        let period = self.calendar().period(self.every, after - REPORT_DELAY);
+        let due_at = period.end + REPORT_DELAY;
         (period, due_at)
     }
 
     /// Returns all validation errors. This doesn't check that the monitors exist.
-    pub fn check(&self) -> Vec<FieldProblem> {
-        let mut problems = [self.selection().check(), check_recipients(&self.to, "to")].concat();
-        problems.extend(self.time_zone.as_deref().and_then(check_time_zone));
+    pub fn validate(&self) -> Vec<FieldProblem> {
+        let mut problems = [self.selection().validate(), validate_recipients(&self.to, "to")].concat();
+        problems.extend(self.time_zone.as_deref().and_then(validate_time_zone));
         problems.extend((!is_slug(&self.name)).then(|| FieldProblem::new("name", NAME_RULE)));
-        problems.extend(self.title.iter().filter_map(|it| line_problem("title", it, TITLE_CHARS)));
+        problems.extend(self.title.iter().filter_map(|title| validate_single_line("title", title, MAX_TITLE_CHARS)));
         problems
-            .extend(self.group_by.iter().filter_map(|it| line_problem("group_by", it, MAX_NAME_BYTES)));
+            .extend(self.group_by.iter().filter_map(|label| validate_single_line("group_by", label, MAX_NAME_BYTES)));
         problems
     }
 }
@@ -91,5 +91,5 @@ impl ScheduleSpec {
 /// Returns when to retry an email that has failed `attempts` times, or `None` to give up. The delay
 /// doubles up to about an hour.
 pub fn retry_at(attempts: i64, now: Timestamp) -> Option<Timestamp> {
-    (attempts < ATTEMPTS).then(|| now + MINUTE_MS * (1 << (attempts - 1).clamp(0, 6)))
+    (attempts < MAX_ATTEMPTS).then(|| now + MINUTE * (1 << (attempts - 1).clamp(0, 6)))
 }

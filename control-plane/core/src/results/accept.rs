@@ -1,11 +1,11 @@
 //! Validates a batch's rows against the checks that were requested from the agent.
 
-use super::columns::{self, LONGEST_CHECK_US, unless};
+use super::columns::{self, MAX_CHECK_DURATION, ensure};
 use super::{
-    AcceptedRange, AcceptedRow, AssignedSlots, ConfirmationOrder, NewMissed, NewResult,
-    RejectedRow, SKEW_MS, missed_word,
+    AcceptedRange, AcceptedRow, AssignedSlots, ConfirmationOrder, NewMissedRange, NewResult,
+    RejectedRow, MAX_CLOCK_SKEW, missed_reason_code,
 };
-use crate::correlation::{CheckReport, ConfirmationMark, SlotReport};
+use crate::correlation::{CheckReport, ConfirmationCheckId, SlotReport};
 use crate::ids::{BootId, ConfirmationId, MonitorId};
 use crate::time::{Micros, Timestamp, TimestampMicros};
 use hyperverge_protocol::failure::FailureDetails;
@@ -16,7 +16,7 @@ use std::collections::BTreeMap;
 #[derive(Debug)]
 pub struct RowValidator {
     /// The agent's assignments, keyed by monitor ID and revision.
-    assigned: BTreeMap<(MonitorId, i64), Vec<AssignedSlots>>,
+    assignments: BTreeMap<(MonitorId, i64), Vec<AssignedSlots>>,
     confirmations: BTreeMap<ConfirmationId, ConfirmationOrder>,
     /// The host's boot ID, if the rows' times are relative to that boot rather than absolute.
     undated_boot: Option<BootId>,
@@ -27,52 +27,52 @@ impl RowValidator {
     /// Creates a validator from the current and past assignments and confirmation requests for the
     /// monitors in a batch.
     pub fn new(
-        assigned: impl IntoIterator<Item = AssignedSlots>,
+        assignments: impl IntoIterator<Item = AssignedSlots>,
         confirmations: BTreeMap<ConfirmationId, ConfirmationOrder>,
         undated_boot: Option<BootId>,
         now: Timestamp,
     ) -> Self {
         let mut by_revision: BTreeMap<_, Vec<_>> = BTreeMap::new();
-        for slots in assigned {
+        for slots in assignments {
             by_revision.entry((slots.monitor_id, slots.revision)).or_default().push(slots);
         }
-        Self { assigned: by_revision, confirmations, undated_boot, now }
+        Self { assignments: by_revision, confirmations, undated_boot, now }
     }
 
     /// Validates a check result and converts it for storage.
-    pub fn row(&self, row: &ResultRow) -> Result<AcceptedRow, RejectedRow> {
-        let monitor_id = monitor_id(&row.monitor_id)?;
-        let confirmation = self.confirmation(monitor_id, row)?;
+    pub fn validate_row(&self, row: &ResultRow) -> Result<AcceptedRow, RejectedRow> {
+        let monitor_id = parse_monitor_id(&row.monitor_id)?;
+        let confirmation = self.validate_confirmation(monitor_id, row)?;
         // Derive the due time from the slot, so that each slot has a single key regardless of the
         // time that the agent reports.
         let (revision, due_us) = match confirmation {
             Some(_) => (
-                self.assigned(monitor_id, row.revision)?.0,
+                self.find_assignments(monitor_id, row.revision)?.0,
                 TimestampMicros::from_micros(row.due_us),
             ),
-            None => self.owned(monitor_id, row.revision, row.slot, row.slot)?,
+            None => self.validate_slot_range(monitor_id, row.revision, row.slot, row.slot)?,
         };
-        self.check_times(monitor_id, revision, row)?;
+        self.validate_times(monitor_id, revision, row)?;
 
-        let (outcome, seen) = columns::seen(row)?;
-        let (reason, message) = (seen.reason.clone(), seen.message.clone());
+        let (outcome, parsed) = columns::parse_result(row)?;
+        let (reason, message) = (parsed.reason.clone(), parsed.message.clone());
         let stored = NewResult {
             monitor_id,
             revision,
             slot: row.slot,
             // Undated slots are numbered from boot, so store the boot ID to keep different boots
             // from colliding.
-            burst_id: confirmation
+            confirmation_id: confirmation
                 .map(|mark| mark.id)
                 .or(self.undated_boot.map(|boot| ConfirmationId::from_uuid(boot.as_uuid())))
                 .unwrap_or(ConfirmationId::nil()),
-            burst_index: confirmation.map_or(0, |mark| i64::from(mark.index)),
-            due_us: if self.undated_boot.is_some() {
+            confirmation_index: confirmation.map_or(0, |mark| i64::from(mark.index)),
+            due: if self.undated_boot.is_some() {
                 TimestampMicros::from_micros(row.due_us)
             } else {
                 due_us
             },
-            ..seen
+            ..parsed
         };
 
         let report = self.undated_boot.is_none().then(|| {
@@ -92,26 +92,26 @@ impl RowValidator {
     /// Returns the slot of the row's monitor that was in progress at time `at`, and that slot's due
     /// time.
     pub(super) fn slot_at(&self, row: &ResultRow, at: Timestamp) -> Option<(i64, Timestamp)> {
-        let (_, assigned) = self.assigned(monitor_id(&row.monitor_id).ok()?, row.revision).ok()?;
-        let slots = assigned.iter().map(|one| (one, one.slots.first_after(at) - 1));
-        let begun = slots.filter(|(one, slot)| *slot >= one.first_slot);
-        begun.max_by_key(|(one, _)| one.first_slot).map(|(one, slot)| (slot, one.slots.due(slot)))
+        let (_, assignments) = self.find_assignments(parse_monitor_id(&row.monitor_id).ok()?, row.revision).ok()?;
+        let slots = assignments.iter().map(|assignment| (assignment, assignment.slots.first_after(at) - 1));
+        let started = slots.filter(|(assignment, slot)| *slot >= assignment.first_slot);
+        started.max_by_key(|(assignment, _)| assignment.first_slot).map(|(assignment, slot)| (slot, assignment.slots.due_at(slot)))
     }
 
     /// Validates a range of missed slots and converts it for storage.
-    pub fn missed(&self, missed: &MissedSlots) -> Result<AcceptedRange, RejectedRow> {
-        let monitor_id = monitor_id(&missed.monitor_id)?;
+    pub fn validate_missed(&self, missed: &MissedSlots) -> Result<AcceptedRange, RejectedRow> {
+        let monitor_id = parse_monitor_id(&missed.monitor_id)?;
         let (first_slot, last_slot) = (missed.first_slot, missed.last_slot);
-        unless(first_slot <= last_slot, "last_slot", "must not be before first_slot")?;
-        let (revision, _) = self.owned(monitor_id, missed.revision, first_slot, last_slot)?;
+        ensure(first_slot <= last_slot, "last_slot", "must not be before first_slot")?;
+        let (revision, _) = self.validate_slot_range(monitor_id, missed.revision, first_slot, last_slot)?;
         let has_reason = missed.reason() != MissedReason::Unspecified;
-        unless(has_reason, "reason", "must say why slots were missed")?;
+        ensure(has_reason, "reason", "must say why slots were missed")?;
 
-        let word = missed_word(missed.reason()).filter(|_| self.undated_boot.is_none());
-        let report = word.map(|word| SlotReport::Missed { last_slot, reason: word.to_owned() });
+        let reason_code = missed_reason_code(missed.reason()).filter(|_| self.undated_boot.is_none());
+        let report = reason_code.map(|code| SlotReport::Missed { last_slot, reason: code.to_owned() });
         let reason = i64::from(missed.reason);
-        let range = NewMissed { monitor_id, revision, first_slot, last_slot, reason };
-        let (_, due_us) = self.owned(monitor_id, missed.revision, first_slot, first_slot)?;
+        let range = NewMissedRange { monitor_id, revision, first_slot, last_slot, reason };
+        let (_, due_us) = self.validate_slot_range(monitor_id, missed.revision, first_slot, first_slot)?;
         let due_at = self.undated_boot.is_none().then_some(due_us.to_millis());
         Ok(AcceptedRange { range, due_at, report })
     }
@@ -121,51 +121,51 @@ impl RowValidator {
     ///
     /// The confirmation must have been requested from this agent, and the check must have started
     /// after the request.
-    fn confirmation(
+    fn validate_confirmation(
         &self,
         monitor_id: MonitorId,
         row: &ResultRow,
-    ) -> Result<Option<ConfirmationMark>, RejectedRow> {
+    ) -> Result<Option<ConfirmationCheckId>, RejectedRow> {
         if row.burst_id.is_empty() {
-            unless(row.burst_index == 0, "burst_index", "must be 0 without a burst_id")?;
+            ensure(row.burst_index == 0, "burst_index", "must be 0 without a burst_id")?;
             return Ok(None);
         }
 
         let id = ConfirmationId::from_slice(&row.burst_id).ok();
         let order = id.and_then(|id| self.confirmations.get(&id)).filter(|order| {
-            let asked = (order.monitor_id, order.revision.unsigned_abs());
-            self.undated_boot.is_none() && asked == (monitor_id, row.revision)
+            let requested = (order.monitor_id, order.revision.unsigned_abs());
+            self.undated_boot.is_none() && requested == (monitor_id, row.revision)
         });
         let Some((order, id)) = order.zip(id) else {
             let rule = "must be of a burst that this agent was ordered for this monitor";
             return Err(RejectedRow { field: "burst_id", rule });
         };
 
-        let indices = 1..=order.failures;
-        unless(
-            indices.contains(&row.burst_index),
+        let valid_indices = 1..=order.max_failures;
+        ensure(
+            valid_indices.contains(&row.burst_index),
             "burst_index",
             "must be 1 to the failures ordered",
         )?;
 
-        let asked_us = order.asked_at.to_micros();
-        unless(
-            TimestampMicros::from_micros(row.started_us) >= asked_us,
+        let requested_us = order.requested_at.to_micros();
+        ensure(
+            TimestampMicros::from_micros(row.started_us) >= requested_us,
             "started_us",
             "must not be before the confirmation checks were ordered",
         )?;
-        Ok(Some(ConfirmationMark { id, index: row.burst_index }))
+        Ok(Some(ConfirmationCheckId { id, index: row.burst_index }))
     }
 
     /// Looks up the agent's assignments for one revision of a monitor.
-    fn assigned(
+    fn find_assignments(
         &self,
         monitor_id: MonitorId,
         revision: u64,
     ) -> Result<(i64, &[AssignedSlots]), RejectedRow> {
         let revision = i64::try_from(revision).unwrap_or(-1);
-        match self.assigned.get(&(monitor_id, revision)) {
-            Some(assigned) => Ok((revision, assigned)),
+        match self.assignments.get(&(monitor_id, revision)) {
+            Some(assignments) => Ok((revision, assignments)),
             None => {
                 let rule = "must be of an assignment this agent was given";
                 Err(RejectedRow { field: "monitor_id", rule })
@@ -177,29 +177,29 @@ impl RowValidator {
     /// future.
     ///
     /// Returns the revision and the last slot's due time in microseconds.
-    fn owned(
+    fn validate_slot_range(
         &self,
         monitor_id: MonitorId,
         revision: u64,
         first_slot: i64,
         last_slot: i64,
     ) -> Result<(i64, TimestampMicros), RejectedRow> {
-        let (revision, assigned) = self.assigned(monitor_id, revision)?;
+        let (revision, assignments) = self.find_assignments(monitor_id, revision)?;
         if self.undated_boot.is_some() {
             return Ok((revision, TimestampMicros::UNIX_EPOCH));
         }
 
-        let has = |one: &&AssignedSlots| {
-            first_slot >= one.first_slot
-                && (one.last_slot.is_none_or(|last| last_slot <= last)
-                    || self.is_continued(one, one.slots.due(last_slot)))
+        let covers_range = |assignment: &&AssignedSlots| {
+            first_slot >= assignment.first_slot
+                && (assignment.last_slot.is_none_or(|last| last_slot <= last)
+                    || self.has_later_assignment(assignment, assignment.slots.due_at(last_slot)))
         };
-        let Some(one) = assigned.iter().find(has) else {
+        let Some(assignment) = assignments.iter().find(covers_range) else {
             return Err(RejectedRow { field: "slot", rule: "must be one this agent owned" });
         };
 
-        let due = one.slots.due(last_slot);
-        unless(due <= self.now.saturating_add(SKEW_MS), "slot", "must not be in the future")?;
+        let due = assignment.slots.due_at(last_slot);
+        ensure(due <= self.now.saturating_add(MAX_CLOCK_SKEW), "slot", "must not be in the future")?;
         Ok((revision, due.to_micros()))
     }
 
@@ -207,21 +207,21 @@ impl RowValidator {
     /// than `ended`.
     ///
     /// An unreachable agent doesn't learn of an edit, so it keeps checking the old revision.
-    fn is_continued(&self, ended: &AssignedSlots, due: Timestamp) -> bool {
-        let later = (ended.monitor_id, ended.revision + 1)..=(ended.monitor_id, i64::MAX);
-        let mut later = self.assigned.range(later).flat_map(|(_, assigned)| assigned);
-        later.any(|one| one.last_slot.is_none_or(|last| due < one.slots.due(last + 1)))
+    fn has_later_assignment(&self, ended: &AssignedSlots, due: Timestamp) -> bool {
+        let later_revisions = (ended.monitor_id, ended.revision + 1)..=(ended.monitor_id, i64::MAX);
+        let mut later_assignments = self.assignments.range(later_revisions).flat_map(|(_, assignments)| assignments);
+        later_assignments.any(|assignment| assignment.last_slot.is_none_or(|last| due < assignment.slots.due_at(last + 1)))
     }
 
-    fn check_times(
+    fn validate_times(
         &self,
         monitor_id: MonitorId,
         revision: i64,
         row: &ResultRow,
     ) -> Result<(), RejectedRow> {
-        let lasted = Micros::from_micros(row.ended_us.saturating_sub(row.started_us));
-        unless(
-            (Micros::ZERO..=LONGEST_CHECK_US).contains(&lasted),
+        let duration = Micros::from_micros(row.ended_us.saturating_sub(row.started_us));
+        ensure(
+            (Micros::ZERO..=MAX_CHECK_DURATION).contains(&duration),
             "ended_us",
             "must follow started_us within a day",
         )?;
@@ -229,43 +229,43 @@ impl RowValidator {
             return Ok(());
         }
 
-        let assigned = self.assigned.get(&(monitor_id, revision)).map_or(&[][..], Vec::as_slice);
-        let tolerance = SKEW_MS.to_micros();
+        let assignments = self.assignments.get(&(monitor_id, revision)).map_or(&[][..], Vec::as_slice);
+        let tolerance_us = MAX_CLOCK_SKEW.to_micros();
         if row.burst_id.is_empty() {
-            let as_due = |one: &AssignedSlots| {
-                one.slots
-                    .due(row.slot)
+            let matches_due_time = |assignment: &AssignedSlots| {
+                assignment.slots
+                    .due_at(row.slot)
                     .to_micros()
                     .abs_diff(TimestampMicros::from_micros(row.due_us))
                     <= Micros::from_secs(1)
             };
-            unless(assigned.iter().any(as_due), "due_us", "must be when the slot is due")?;
+            ensure(assignments.iter().any(matches_due_time), "due_us", "must be when the slot is due")?;
         } else {
-            let newest = |one: &AssignedSlots| {
-                let from = one.slots.due(row.slot).saturating_sub(SKEW_MS);
-                let to = one.slots.due(row.slot.saturating_add(1)).saturating_add(SKEW_MS);
+            let started_in_slot = |assignment: &AssignedSlots| {
+                let from = assignment.slots.due_at(row.slot).saturating_sub(MAX_CLOCK_SKEW);
+                let to = assignment.slots.due_at(row.slot.saturating_add(1)).saturating_add(MAX_CLOCK_SKEW);
                 (from..=to).contains(&TimestampMicros::from_micros(row.started_us).floor_millis())
             };
-            unless(assigned.iter().any(newest), "slot", "must be the newest that was due")?;
-            unless(row.due_us == row.started_us, "due_us", "must be started_us in a burst")?;
+            ensure(assignments.iter().any(started_in_slot), "slot", "must be the newest that was due")?;
+            ensure(row.due_us == row.started_us, "due_us", "must be started_us in a burst")?;
         }
 
-        unless(
+        ensure(
             TimestampMicros::from_micros(row.started_us)
-                >= TimestampMicros::from_micros(row.due_us).saturating_sub(tolerance),
+                >= TimestampMicros::from_micros(row.due_us).saturating_sub(tolerance_us),
             "started_us",
             "must not be before due_us",
         )?;
-        let latest = self.now.to_micros().saturating_add(tolerance);
-        unless(
-            TimestampMicros::from_micros(row.ended_us) <= latest,
+        let max_ended_us = self.now.to_micros().saturating_add(tolerance_us);
+        ensure(
+            TimestampMicros::from_micros(row.ended_us) <= max_ended_us,
             "ended_us",
             "must not be in the future",
         )
     }
 }
 
-fn monitor_id(bytes: &[u8]) -> Result<MonitorId, RejectedRow> {
-    let refused = |_| RejectedRow { field: "monitor_id", rule: "must be 16 bytes" };
-    MonitorId::from_slice(bytes).map_err(refused)
+fn parse_monitor_id(bytes: &[u8]) -> Result<MonitorId, RejectedRow> {
+    let invalid = |_| RejectedRow { field: "monitor_id", rule: "must be 16 bytes" };
+    MonitorId::from_slice(bytes).map_err(invalid)
 }

@@ -8,25 +8,25 @@ use hyperverge_protocol::wire::{Hello, ResultRow};
 
 /// The current boot of an agent's host.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
-pub struct Boot {
+pub struct HostBoot {
     pub id: BootId,
     /// When the host booted, according to the control plane's clock.
-    pub at: Timestamp,
+    pub booted_at: Timestamp,
 }
 
-impl Boot {
+impl HostBoot {
     /// Derives the boot ID and time from a `hello` message received at `now`.
-    pub fn of(hello: &Hello, now: Timestamp) -> Option<Self> {
+    pub fn from_hello(hello: &Hello, now: Timestamp) -> Option<Self> {
         let id = BootId::from_slice(&hello.boot_id).ok()?;
-        Some(Self { id, at: now.checked_sub(TimeDelta::from_millis(hello.boot_time_ms))? })
+        Some(Self { id, booted_at: now.checked_sub(TimeDelta::from_millis(hello.boot_time_ms))? })
     }
 
     /// Converts a row's boot-relative times to control plane time, and assigns it the slot that was
     /// in progress at its due time.
-    pub fn date(self, row: &ResultRow, validator: &RowValidator) -> ResultRow {
-        let dated = |us: i64| self.at.to_micros().saturating_add(Micros::from_micros(us));
-        let (started_us, ended_us) = (dated(row.started_us), dated(row.ended_us));
-        let due_at = dated(row.due_us).floor_millis();
+    pub fn resolve_times(self, row: &ResultRow, validator: &RowValidator) -> ResultRow {
+        let to_absolute = |us: i64| self.booted_at.to_micros().saturating_add(Micros::from_micros(us));
+        let (started_us, ended_us) = (to_absolute(row.started_us), to_absolute(row.ended_us));
+        let due_at = to_absolute(row.due_us).floor_millis();
         let (slot, due_at) = validator.slot_at(row, due_at).unwrap_or((row.slot, due_at));
         ResultRow {
             slot,

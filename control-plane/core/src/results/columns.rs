@@ -8,40 +8,40 @@ use hyperverge_protocol::wire::{self, ResultRow};
 use prost::Message;
 
 /// Maximum duration of a check, in microseconds.
-pub(super) const LONGEST_CHECK_US: Micros = Micros::from_secs(86_400);
+pub(super) const MAX_CHECK_DURATION: Micros = Micros::from_secs(86_400);
 
-pub(super) fn unless(
-    holds: bool,
+pub(super) fn ensure(
+    condition: bool,
     field: &'static str,
     rule: &'static str,
 ) -> Result<(), RejectedRow> {
-    if holds { Ok(()) } else { Err(RejectedRow { field, rule }) }
+    if condition { Ok(()) } else { Err(RejectedRow { field, rule }) }
 }
 
 /// Converts a row's observations to columns, leaving the slot fields unset.
-pub fn seen(row: &ResultRow) -> Result<(Outcome, NewResult), RejectedRow> {
-    let (outcome, reason) = judged(row)?;
-    let seen = NewResult {
-        started_us: TimestampMicros::from_micros(row.started_us),
-        ended_us: TimestampMicros::from_micros(row.ended_us),
+pub fn parse_result(row: &ResultRow) -> Result<(Outcome, NewResult), RejectedRow> {
+    let (outcome, reason) = parse_outcome(row)?;
+    let result = NewResult {
+        started: TimestampMicros::from_micros(row.started_us),
+        ended: TimestampMicros::from_micros(row.ended_us),
         outcome: i64::from(row.outcome),
         reason,
-        message: text(&row.message, MAX_MESSAGE_BYTES, "message")?,
-        address: text(&row.address, MAX_SHORT_TEXT_BYTES, "address")?,
+        message: validate_text(&row.message, MAX_MESSAGE_BYTES, "message")?,
+        address: validate_text(&row.address, MAX_SHORT_TEXT_BYTES, "address")?,
         status: (row.status > 0).then_some(i64::from(row.status)),
         certificate_expires_s: (row.certificate_expires_s != 0)
             .then_some(row.certificate_expires_s),
-        sample: sample(row)?,
+        sample: validate_sample(row)?,
         redirects: i64::from(row.redirects),
         body_bytes: i64::try_from(row.body_bytes).unwrap_or(i64::MAX),
-        details: details(row)?,
-        ..phases(row)?
+        details: encode_details(row)?,
+        ..parse_phases(row)?
     };
-    Ok((outcome, seen))
+    Ok((outcome, result))
 }
 
 /// Parses the outcome and its reason. Every outcome except `Ok` requires a reason.
-fn judged(row: &ResultRow) -> Result<(Outcome, Option<String>), RejectedRow> {
+fn parse_outcome(row: &ResultRow) -> Result<(Outcome, Option<String>), RejectedRow> {
     let outcome = match row.outcome() {
         wire::Outcome::Unspecified => {
             return Err(RejectedRow { field: "outcome", rule: "must be one this version knows" });
@@ -53,50 +53,50 @@ fn judged(row: &ResultRow) -> Result<(Outcome, Option<String>), RejectedRow> {
         wire::Outcome::Unsupported => Outcome::Unsupported,
     };
 
-    let word = row.reason.as_str();
+    let reason = row.reason.as_str();
     // Validate only the format, because a newer agent may send reasons that this version doesn't
     // know.
-    let is_word = (1..=64).contains(&word.len())
-        && word.bytes().all(|b| b.is_ascii_lowercase() || b.is_ascii_digit() || b == b'_');
-    let fits = if outcome == Outcome::Ok { word.is_empty() } else { is_word };
-    unless(fits, "reason", "must be a word, and empty exactly when the outcome is ok")?;
-    Ok((outcome, (!word.is_empty()).then(|| word.to_owned())))
+    let is_well_formed = (1..=64).contains(&reason.len())
+        && reason.bytes().all(|b| b.is_ascii_lowercase() || b.is_ascii_digit() || b == b'_');
+    let is_valid = if outcome == Outcome::Ok { reason.is_empty() } else { is_well_formed };
+    ensure(is_valid, "reason", "must be a word, and empty exactly when the outcome is ok")?;
+    Ok((outcome, (!reason.is_empty()).then(|| reason.to_owned())))
 }
 
 /// Validates a text field. NUL is rejected, because SQLite can store it in text but PostgreSQL
 /// can't.
-fn text(text: &str, limit: usize, field: &'static str) -> Result<Option<String>, RejectedRow> {
-    unless(text.len() <= limit, field, "must not be longer than its limit")?;
-    unless(!text.contains('\0'), field, "must not contain NUL")?;
+fn validate_text(text: &str, limit: usize, field: &'static str) -> Result<Option<String>, RejectedRow> {
+    ensure(text.len() <= limit, field, "must not be longer than its limit")?;
+    ensure(!text.contains('\0'), field, "must not contain NUL")?;
     Ok((!text.is_empty()).then(|| text.to_owned()))
 }
 
-fn sample(row: &ResultRow) -> Result<Option<Vec<u8>>, RejectedRow> {
-    unless(row.sample.len() <= MAX_SAMPLE_BYTES, "sample", "must not be longer than its limit")?;
+fn validate_sample(row: &ResultRow) -> Result<Option<Vec<u8>>, RejectedRow> {
+    ensure(row.sample.len() <= MAX_SAMPLE_BYTES, "sample", "must not be longer than its limit")?;
     Ok((!row.sample.is_empty()).then(|| row.sample.to_vec()))
 }
 
 /// Encodes the details for storage as they were sent. They are only decoded when read.
-fn details(row: &ResultRow) -> Result<Option<Vec<u8>>, RejectedRow> {
+fn encode_details(row: &ResultRow) -> Result<Option<Vec<u8>>, RejectedRow> {
     let Some(details) = &row.details else { return Ok(None) };
-    let fits = details.encoded_len() <= MAX_DETAILS_BYTES;
-    unless(fits, "details", "must not be longer than its limit")?;
+    let within_limit = details.encoded_len() <= MAX_DETAILS_BYTES;
+    ensure(within_limit, "details", "must not be longer than its limit")?;
     Ok(Some(details.encode_to_vec()))
 }
 
-fn phases(row: &ResultRow) -> Result<NewResult, RejectedRow> {
+fn parse_phases(row: &ResultRow) -> Result<NewResult, RejectedRow> {
     let Some(phases) = &row.phases else { return Ok(NewResult::default()) };
-    let phase = |us: Option<u64>| -> Result<Option<Micros>, RejectedRow> {
-        let day = LONGEST_CHECK_US.as_micros().unsigned_abs();
-        unless(us.is_none_or(|us| us <= day), "phases", "must be shorter than a day")?;
+    let validate = |us: Option<u64>| -> Result<Option<Micros>, RejectedRow> {
+        let max_us = MAX_CHECK_DURATION.as_micros().unsigned_abs();
+        ensure(us.is_none_or(|us| us <= max_us), "phases", "must be shorter than a day")?;
         Ok(us.map(u64::cast_signed).map(Micros::from_micros))
     };
     Ok(NewResult {
-        resolve_us: phase(phases.resolve_us)?,
-        connect_us: phase(phases.connect_us)?,
-        tls_us: phase(phases.tls_us)?,
-        processing_us: phase(phases.processing_us)?,
-        transfer_us: phase(phases.transfer_us)?,
+        resolve: validate(phases.resolve_us)?,
+        connect: validate(phases.connect_us)?,
+        tls: validate(phases.tls_us)?,
+        processing: validate(phases.processing_us)?,
+        transfer: validate(phases.transfer_us)?,
         ..NewResult::default()
     })
 }

@@ -16,11 +16,11 @@ use hyperverge_protocol::outcome::Outcome;
 use hyperverge_protocol::wire::MissedReason;
 
 pub use accept::RowValidator;
-pub use boot::Boot;
-pub use columns::seen;
+pub use boot::HostBoot;
+pub use columns::parse_result;
 
 /// Maximum tolerated error in an agent's clock.
-pub const SKEW_MS: TimeDelta = TimeDelta::from_secs(5);
+pub const MAX_CLOCK_SKEW: TimeDelta = TimeDelta::from_secs(5);
 
 /// The range of a monitor's slots that was assigned to an agent.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
@@ -39,8 +39,8 @@ pub struct ConfirmationOrder {
     pub monitor_id: MonitorId,
     pub revision: i64,
     /// Number of failed checks after which the agent stops.
-    pub failures: u32,
-    pub asked_at: Timestamp,
+    pub max_failures: u32,
+    pub requested_at: Timestamp,
 }
 
 /// A validation error for a result row.
@@ -63,7 +63,7 @@ pub struct AcceptedRow {
 /// A range of missed slots to store.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct AcceptedRange {
-    pub range: NewMissed,
+    pub range: NewMissedRange,
     /// When the first slot was due, or `None` if its absolute time is unknown.
     pub due_at: Option<Timestamp>,
     /// The report to evaluate, or `None` if the slots were checked but their results were lost.
@@ -77,20 +77,20 @@ pub struct NewResult {
     pub revision: i64,
     pub slot: i64,
     /// ID of the confirmation round, or nil for a scheduled check.
-    pub burst_id: ConfirmationId,
-    pub burst_index: i64,
-    pub due_us: TimestampMicros,
-    pub started_us: TimestampMicros,
-    pub ended_us: TimestampMicros,
+    pub confirmation_id: ConfirmationId,
+    pub confirmation_index: i64,
+    pub due: TimestampMicros,
+    pub started: TimestampMicros,
+    pub ended: TimestampMicros,
     /// Numeric value of the protobuf `Outcome` enum.
     pub outcome: i64,
     pub reason: Option<String>,
     pub message: Option<String>,
-    pub resolve_us: Option<Micros>,
-    pub connect_us: Option<Micros>,
-    pub tls_us: Option<Micros>,
-    pub processing_us: Option<Micros>,
-    pub transfer_us: Option<Micros>,
+    pub resolve: Option<Micros>,
+    pub connect: Option<Micros>,
+    pub tls: Option<Micros>,
+    pub processing: Option<Micros>,
+    pub transfer: Option<Micros>,
     pub address: Option<String>,
     pub status: Option<i64>,
     pub certificate_expires_s: Option<i64>,
@@ -104,13 +104,13 @@ pub struct NewResult {
 impl NewResult {
     /// Returns the phase durations in microseconds, in the field order of `Phases`.
     pub fn phases_us(&self) -> [Option<Micros>; 5] {
-        [self.resolve_us, self.connect_us, self.tls_us, self.processing_us, self.transfer_us]
+        [self.resolve, self.connect, self.tls, self.processing, self.transfer]
     }
 }
 
 /// A range of slots that were due but not checked, ready to be inserted into the database.
 #[derive(Debug, Clone, PartialEq, Eq)]
-pub struct NewMissed {
+pub struct NewMissedRange {
     pub monitor_id: MonitorId,
     pub revision: i64,
     pub first_slot: i64,
@@ -121,7 +121,7 @@ pub struct NewMissed {
 
 /// Returns the reason code shown for a region that missed slots, or `None` if the slots were
 /// checked but their results were lost.
-pub fn missed_word(reason: MissedReason) -> Option<&'static str> {
+pub fn missed_reason_code(reason: MissedReason) -> Option<&'static str> {
     match reason {
         MissedReason::Overload => Some("missed_overload"),
         MissedReason::Suspend => Some("missed_suspend"),

@@ -8,11 +8,11 @@ use hyperverge_protocol::probes::flow::FlowStep;
 
 /// Returns the first field in `new` that changes the destination or transport security of the
 /// secrets in `stored`.
-pub(super) fn changed(new: &MonitorSpec, stored: &MonitorSpec) -> Option<&'static str> {
+pub(super) fn first_changed_field(new: &MonitorSpec, stored: &MonitorSpec) -> Option<&'static str> {
     let proxy = |spec: &MonitorSpec| redact(spec).http.proxy;
     // Ignore the client key, which doesn't affect who receives the secrets.
     let tls = |spec: &MonitorSpec| TlsOptions { key: None, ..spec.tls.clone() };
-    let server = |spec: &MonitorSpec| {
+    let dns_server = |spec: &MonitorSpec| {
         (spec.dns.transport, spec.dns.server.as_deref().map(|text| origin(Kind::Http, text)))
     };
 
@@ -25,9 +25,9 @@ pub(super) fn changed(new: &MonitorSpec, stored: &MonitorSpec) -> Option<&'stati
         ("tls", tls(new) != tls(stored)),
         ("tcp.tls", new.tcp.tls != stored.tcp.tls),
         ("login.security", new.login.security != stored.login.security),
-        ("dns", server(new) != server(stored)),
+        ("dns", dns_server(new) != dns_server(stored)),
         ("http.auth.oauth2.token_url", has_new_token_url(&new.http.auth, &stored.http.auth)),
-        ("flow.steps", has_new_receiver(new, stored)),
+        ("flow.steps", has_new_flow_destination(new, stored)),
         ("grpc.tls", new.grpc.tls != stored.grpc.tls),
     ]
     .into_iter()
@@ -43,18 +43,18 @@ fn has_new_token_url(new: &Option<Auth>, stored: &Option<Auth>) -> bool {
 
 /// Returns `true` if a flow step moved to another host or a new host was added. That host could
 /// receive values that earlier steps obtained with a secret.
-fn has_new_receiver(new: &MonitorSpec, stored: &MonitorSpec) -> bool {
-    let host = |step: &FlowStep| {
+fn has_new_flow_destination(new: &MonitorSpec, stored: &MonitorSpec) -> bool {
+    let step_origin = |step: &FlowStep| {
         origin(Kind::Http, &expand_template(&step.address(&stored.target), |_| "x".to_owned()))
     };
-    let known: Vec<_> = stored.flow.steps.iter().map(host).collect();
+    let stored_origins: Vec<_> = stored.flow.steps.iter().map(step_origin).collect();
     new.flow.steps.iter().any(|step| {
-        match stored.flow.steps.iter().find(|it| it.name == step.name) {
-            Some(before) => {
-                host(before) != host(step) || has_new_token_url(&step.auth, &before.auth)
+        match stored.flow.steps.iter().find(|stored_step| stored_step.name == step.name) {
+            Some(stored_step) => {
+                step_origin(stored_step) != step_origin(step) || has_new_token_url(&step.auth, &stored_step.auth)
             }
             None => {
-                host(step) != origin(Kind::Http, &stored.target) && !known.contains(&host(step))
+                step_origin(step) != origin(Kind::Http, &stored.target) && !stored_origins.contains(&step_origin(step))
             }
         }
     })
@@ -68,8 +68,8 @@ fn origin(kind: Kind, text: &str) -> (String, String, Option<u16>) {
         return Default::default();
     }
     let url = parse_url(text).map(|url| (url.port_or_known_default(), url));
-    let found = url.or_else(|_| parse_endpoint(text).map(|found| (found.port, found.url)));
-    match found {
+    let parsed = url.or_else(|_| parse_endpoint(text).map(|parsed| (parsed.port, parsed.url)));
+    match parsed {
         Ok((port, url)) => {
             (url.scheme().to_owned(), url.host_str().unwrap_or_default().to_owned(), port)
         }

@@ -1,12 +1,12 @@
 //! Redacts TCP dialogues, treating everything sent after a login starts as secret.
 
-use super::placeholders::only_names_secrets;
+use super::placeholders::has_only_secret_references;
 use super::span::{PathHash, Span, redact_spans};
 use super::{MARKER, json, text};
 use hyperverge_protocol::monitor::Step;
 
 /// Commands that start a login, and names of fields that contain credentials.
-const COMMANDS: [&str; 19] = [
+const LOGIN_KEYWORDS: [&str; 19] = [
     "auth",
     "authenticate",
     "authorization",
@@ -29,89 +29,89 @@ const COMMANDS: [&str; 19] = [
 ];
 /// Substrings of login prompts. The first letter is omitted so that patterns such as `[Ll]ogin`
 /// also match.
-const QUESTIONS: [&str; 8] =
+const LOGIN_PROMPT_FRAGMENTS: [&str; 8] =
     ["ogin", "ogon", "assw", "asscode", "user", "uthentic", "ennwort", "pin:"];
 /// Minimum length at which printable text within binary data is treated as a possible password.
-const BINARY_TEXT: usize = 4;
+const MIN_EMBEDDED_TEXT_LEN: usize = 4;
 
 /// Returns a copy of `steps` with secrets redacted.
 pub(super) fn redact(steps: &[Step]) -> Vec<Step> {
-    let mut is_login = false;
-    steps.iter().map(|step| hide(step, &mut is_login)).collect()
+    let mut login_started = false;
+    steps.iter().map(|step| redact_step(step, &mut login_started)).collect()
 }
 
 /// Restores the secrets from `stored`, but only if `steps` sends the same data in the same order.
 ///
 /// This prevents an edit from sending a secret in another context, such as the body of an email.
 pub(super) fn restore(steps: &mut [Step], stored: &[Step]) {
-    let shown = redact(stored);
-    if !sent_by(steps).eq(sent_by(&shown)) {
+    let redacted_steps = redact(stored);
+    if !outgoing_steps(steps).eq(outgoing_steps(&redacted_steps)) {
         return;
     }
 
-    let mut whole = sent_by(stored).cloned();
-    for step in steps.iter_mut().filter(|step| is_sent(step)) {
-        if let Some(known) = whole.next() {
-            *step = known;
+    let mut originals = outgoing_steps(stored).cloned();
+    for step in steps.iter_mut().filter(|step| is_outgoing(step)) {
+        if let Some(original) = originals.next() {
+            *step = original;
         }
     }
 }
 
-fn sent_by(steps: &[Step]) -> impl Iterator<Item = &Step> {
-    steps.iter().filter(|step| is_sent(step))
+fn outgoing_steps(steps: &[Step]) -> impl Iterator<Item = &Step> {
+    steps.iter().filter(|step| is_outgoing(step))
 }
 
-fn is_sent(step: &Step) -> bool {
+fn is_outgoing(step: &Step) -> bool {
     matches!(step, Step::Send(_) | Step::SendHex(_) | Step::Starttls)
 }
 
-fn hide(step: &Step, is_login: &mut bool) -> Step {
+fn redact_step(step: &Step, login_started: &mut bool) -> Step {
     match step {
         Step::Send(text) => {
-            let mut spans = secrets(text, is_login);
-            spans.retain(|span| !only_names_secrets(&text[span.range.clone()]));
+            let mut spans = secret_spans(text, login_started);
+            spans.retain(|span| !has_only_secret_references(&text[span.range.clone()]));
             Step::Send(redact_spans(text, &spans))
         }
-        Step::SendHex(digits) if is_secret(digits, is_login) => Step::SendHex(MARKER.to_owned()),
+        Step::SendHex(digits) if hex_contains_secret(digits, login_started) => Step::SendHex(MARKER.to_owned()),
         Step::Expect(text) | Step::ExpectRegex(text) => {
-            *is_login |= asks(text);
+            *login_started |= is_login_prompt(text);
             step.clone()
         }
         Step::ExpectHex(digits) => {
-            *is_login |= asks(&decoded(digits));
+            *login_started |= is_login_prompt(&decode_hex(digits));
             step.clone()
         }
         Step::SendHex(_) | Step::Starttls => step.clone(),
     }
 }
 
-fn asks(text: &str) -> bool {
+fn is_login_prompt(text: &str) -> bool {
     let text = text.to_lowercase();
-    QUESTIONS.iter().any(|word| text.contains(word))
+    LOGIN_PROMPT_FRAGMENTS.iter().any(|fragment| text.contains(fragment))
 }
 
 /// Returns the spans of the secrets in outgoing text.
-fn secrets(text: &str, is_login: &mut bool) -> Vec<Span> {
-    let begin = if *is_login { Some(0) } else { login(text) };
-    *is_login |= begin.is_some();
+fn secret_spans(text: &str, login_started: &mut bool) -> Vec<Span> {
+    let start = if *login_started { Some(0) } else { credentials_offset(text) };
+    *login_started |= start.is_some();
 
     let end = text.trim_end().len();
-    let mut found = json::spans(text).unwrap_or_else(|| text::spans(text, 0, false));
-    if let Some(begin) = begin.filter(|begin| *begin < end) {
-        found.retain(|span| span.range.end <= begin);
-        found.push(Span::new(begin..end, PathHash::ROOT));
+    let mut spans = json::spans(text).unwrap_or_else(|| text::spans(text, 0, false));
+    if let Some(start) = start.filter(|start| *start < end) {
+        spans.retain(|span| span.range.end <= start);
+        spans.push(Span::new(start..end, PathHash::ROOT));
     }
-    found
+    spans
 }
 
 /// Returns the offset of the text that follows the first login keyword.
-fn login(text: &str) -> Option<usize> {
-    let mut at = 0;
+fn credentials_offset(text: &str) -> Option<usize> {
+    let mut offset = 0;
     for word in text.split_inclusive(|c: char| c.is_whitespace() || ":=\"".contains(c)) {
-        at += word.len();
+        offset += word.len();
         let word = word.trim_matches(|c: char| c.is_whitespace() || ":=\"".contains(c));
-        if COMMANDS.contains(&word.to_ascii_lowercase().as_str()) {
-            let rest = &text[at..];
+        if LOGIN_KEYWORDS.contains(&word.to_ascii_lowercase().as_str()) {
+            let rest = &text[offset..];
             return Some(text.len() - rest.trim_start().len());
         }
     }
@@ -120,19 +120,19 @@ fn login(text: &str) -> Option<usize> {
 
 /// Returns `true` if hex-encoded data may contain a secret. Text embedded in binary data counts,
 /// because LDAP, PostgreSQL and MQTT send passwords that way.
-fn is_secret(digits: &str, is_login: &mut bool) -> bool {
-    let text = decoded(digits);
+fn hex_contains_secret(digits: &str, login_started: &mut bool) -> bool {
+    let text = decode_hex(digits);
     let is_binary =
         text.contains(|c: char| !c.is_ascii() || c.is_control() && !"\r\n\t".contains(c));
     let mut runs = text.split(|c: char| !c.is_ascii_graphic());
-    let hides = is_binary && runs.any(|run| run.len() >= BINARY_TEXT);
-    *is_login |= hides;
-    hides || !secrets(&text, is_login).is_empty()
+    let has_embedded_text = is_binary && runs.any(|run| run.len() >= MIN_EMBEDDED_TEXT_LEN);
+    *login_started |= has_embedded_text;
+    has_embedded_text || !secret_spans(&text, login_started).is_empty()
 }
 
-fn decoded(digits: &str) -> String {
+fn decode_hex(digits: &str) -> String {
     let bytes = (0..digits.len() / 2)
-        .filter_map(|at| u8::from_str_radix(digits.get(2 * at..2 * at + 2)?, 16).ok());
+        .filter_map(|index| u8::from_str_radix(digits.get(2 * index..2 * index + 2)?, 16).ok());
     bytes.map(char::from).collect()
 }
 
@@ -141,13 +141,13 @@ mod tests {
     use super::*;
     use serde_json::{Value, json};
 
-    fn steps(json: Value) -> Vec<Step> {
+    fn parse_steps(json: Value) -> Vec<Step> {
         serde_json::from_value(json).expect("steps")
     }
 
     #[test]
-    fn what_follows_the_question_for_a_login_is_hidden() {
-        for (whole, shown) in [
+    fn data_sent_after_login_prompt_is_redacted() {
+        for (input, expected_steps) in [
             (
                 json!([{"expect": "220"}, {"send": "EHLO probe.test\r\n"}, {"send": "AUTH PLAIN AHU=\r\n"}, {"send": "QUIT\r\n"}]),
                 json!([{"expect": "220"}, {"send": "EHLO probe.test\r\n"}, {"send": "AUTH #\r\n"}, {"send": "#\r\n"}]),
@@ -179,26 +179,26 @@ mod tests {
                 json!([{"send": "GET / HTTP/1.0\r\nAuthorization: #\r\n\r\n"}]),
             ),
         ] {
-            let text = serde_json::to_string(&redact(&steps(whole))).expect("JSON");
-            let expected = serde_json::to_string(&steps(shown)).expect("JSON");
+            let text = serde_json::to_string(&redact(&parse_steps(input))).expect("JSON");
+            let expected = serde_json::to_string(&parse_steps(expected_steps)).expect("JSON");
             assert_eq!(text.replace("__redacted__", "#"), expected);
         }
     }
 
     #[test]
-    fn secrets_come_back_while_the_same_is_sent() {
-        let stored = steps(json!([{"expect": "login:"}, {"send": "me\r\n"}, {"send": "a\r\n"}]));
-        let mut given = redact(&stored);
-        given.push(Step::Expect("welcome".into()));
-        restore(&mut given, &stored);
-        assert_eq!(given[..3], stored[..]);
+    fn restore_requires_unchanged_outgoing_steps() {
+        let stored = parse_steps(json!([{"expect": "login:"}, {"send": "me\r\n"}, {"send": "a\r\n"}]));
+        let mut edited = redact(&stored);
+        edited.push(Step::Expect("welcome".into()));
+        restore(&mut edited, &stored);
+        assert_eq!(edited[..3], stored[..]);
 
-        for more in [Step::Send("QUIT\r\n".into()), Step::Starttls] {
-            let mut given = redact(&stored);
-            given.insert(0, more);
-            let before = given.clone();
-            restore(&mut given, &stored);
-            assert_eq!(given, before);
+        for extra_step in [Step::Send("QUIT\r\n".into()), Step::Starttls] {
+            let mut edited = redact(&stored);
+            edited.insert(0, extra_step);
+            let before = edited.clone();
+            restore(&mut edited, &stored);
+            assert_eq!(edited, before);
         }
     }
 }

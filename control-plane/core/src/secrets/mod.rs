@@ -24,7 +24,7 @@ use hyperverge_protocol::problem::FieldProblem;
 pub use hyperverge_protocol::redaction::fields::MARKER;
 use hyperverge_protocol::redaction::fields::{json, names, pairs, span, text};
 pub(crate) use names::percent_decoded;
-pub use places::Form;
+pub use places::FieldFormat;
 use serde_json::Value;
 use span::{PathHash, Span, redact_spans, replace_spans};
 use std::collections::BTreeMap;
@@ -32,20 +32,20 @@ use std::ops::Range;
 
 /// Returns a copy of `spec` with each secret replaced by the redaction marker.
 pub fn redact(spec: &MonitorSpec) -> MonitorSpec {
-    let mut shown = spec.clone();
-    places::visit(&mut shown, |_, form, text| *text = form.redact(text));
-    shown.tcp.steps = dialogue::redact(&spec.tcp.steps);
-    shown
+    let mut redacted_spec = spec.clone();
+    places::visit_sensitive_fields(&mut redacted_spec, |_, format, text| *text = format.redact(text));
+    redacted_spec.tcp.steps = dialogue::redact(&spec.tcp.steps);
+    redacted_spec
 }
 
 /// Replaces each secret in a flow's steps with the redaction marker.
 pub fn redact_steps(steps: &mut [FlowStep]) {
-    places::visit_steps(steps, |_, form, text| *text = form.redact(text));
+    places::visit_steps(steps, |_, format, text| *text = format.redact(text));
 }
 
 /// Redacts the secrets in a target URL, so that it can be shown in messages.
 pub fn redact_target(target: &str) -> String {
-    redact_spans(target, &Form::Url.spans(target))
+    redact_spans(target, &FieldFormat::Url.secret_spans(target))
 }
 
 /// Replaces the redaction markers in `new` with the secrets from `stored`.
@@ -58,54 +58,54 @@ pub fn restore(
     new: MonitorSpec,
     stored: Option<&MonitorSpec>,
 ) -> Result<MonitorSpec, Vec<FieldProblem>> {
-    let marked = marked(&new);
-    if marked.is_empty() {
+    let marker_fields = fields_with_marker(&new);
+    if marker_fields.is_empty() {
         return Ok(new);
     }
 
-    let refused = |fields: Vec<String>, rule: &str| {
+    let reject = |fields: Vec<String>, rule: &str| {
         Err(fields.into_iter().map(|field| FieldProblem::new(field, rule)).collect())
     };
     let Some(stored) = stored else {
-        return refused(
-            marked,
+        return reject(
+            marker_fields,
             "must be the secret itself: `__redacted__` only keeps what this monitor has",
         );
     };
 
-    let whole = filled(new.clone(), stored);
-    let unknown = self::marked(&whole);
-    if !unknown.is_empty() {
-        return refused(
-            unknown,
+    let restored = restore_fields(new.clone(), stored);
+    let unresolved = self::fields_with_marker(&restored);
+    if !unresolved.is_empty() {
+        return reject(
+            unresolved,
             "must be the value itself: the text around the marker changed, or nothing is stored there",
         );
     }
 
-    if let Some(field) = destination::changed(&whole, stored) {
+    if let Some(field) = destination::first_changed_field(&restored, stored) {
         let rule = format!(
             "must be given again, because {field} changes who receives it or how it is protected"
         );
-        return refused(marked, &rule);
+        return reject(marker_fields, &rule);
     }
 
     // Reject edits to the surrounding text that would stop a secret from being redacted.
-    if redact(&whole) != redact(&new) {
-        return refused(marked, "must be the value itself: the text around the marker changed");
+    if redact(&restored) != redact(&new) {
+        return reject(marker_fields, "must be the value itself: the text around the marker changed");
     }
-    Ok(whole)
+    Ok(restored)
 }
 
-fn filled(mut new: MonitorSpec, stored: &MonitorSpec) -> MonitorSpec {
+fn restore_fields(mut new: MonitorSpec, stored: &MonitorSpec) -> MonitorSpec {
     let mut secrets = BTreeMap::new();
-    places::visit(&mut stored.clone(), |field, form, text| {
-        secrets.insert(field.to_ascii_lowercase(), (form, std::mem::take(text)));
+    places::visit_sensitive_fields(&mut stored.clone(), |field, format, text| {
+        secrets.insert(field.to_ascii_lowercase(), (format, std::mem::take(text)));
     });
 
-    places::visit(&mut new, |field, form, text| {
-        let known = secrets.get(&field.to_ascii_lowercase()).filter(|(other, _)| *other == form);
-        if let Some((_, known)) = known {
-            *text = with_secrets(form, text, known);
+    places::visit_sensitive_fields(&mut new, |field, format, text| {
+        let entry = secrets.get(&field.to_ascii_lowercase()).filter(|(stored_format, _)| *stored_format == format);
+        if let Some((_, stored_text)) = entry {
+            *text = restore_text(format, text, stored_text);
         }
     });
     dialogue::restore(&mut new.tcp.steps, &stored.tcp.steps);
@@ -116,70 +116,70 @@ fn filled(mut new: MonitorSpec, stored: &MonitorSpec) -> MonitorSpec {
 ///
 /// In structured text, each secret is matched by its location. Unstructured text must be otherwise
 /// unchanged.
-pub(crate) fn with_secrets(form: Form, text: &str, known: &str) -> String {
+pub(crate) fn restore_text(format: FieldFormat, text: &str, stored_text: &str) -> String {
     if !text.contains(MARKER) || text.len() > MAX_REQUEST_BODY_BYTES {
         return text.to_owned();
     }
 
-    let stored = form.spans(known);
+    let stored_spans = format.secret_spans(stored_text);
     // Accept exports from version 0.2.0, which redacted headers containing placeholders as free
     // text.
-    let is_older_form =
-        || known.contains("{{") && text == redact_spans(known, &Form::Text.spans(known));
-    if text == redact_spans(known, &stored) || is_older_form() {
-        return known.to_owned();
+    let is_legacy_redaction =
+        || stored_text.contains("{{") && text == redact_spans(stored_text, &FieldFormat::Text.secret_spans(stored_text));
+    if text == redact_spans(stored_text, &stored_spans) || is_legacy_redaction() {
+        return stored_text.to_owned();
     }
-    if !form.is_structured(text) || !form.is_structured(known) {
+    if !format.is_structured(text) || !format.is_structured(stored_text) {
         return text.to_owned();
     }
 
-    let given = form.spans(text);
-    let (now, before) = (by_place(&given), by_place(&stored));
-    replace_spans(text, &given, |span| {
-        let own = &text[span.range.clone()];
-        let is_marker = own.trim_matches(['\\', '"', '\'', '`']) == MARKER;
-        match (now.get(&span.place), before.get(&span.place)) {
-            (Some(Some(_)), Some(Some(secret))) if is_marker => known[secret.clone()].to_owned(),
-            _ => own.to_owned(),
+    let new_spans = format.secret_spans(text);
+    let (new_ranges, stored_ranges) = (ranges_by_location(&new_spans), ranges_by_location(&stored_spans));
+    replace_spans(text, &new_spans, |span| {
+        let submitted = &text[span.range.clone()];
+        let is_marker = submitted.trim_matches(['\\', '"', '\'', '`']) == MARKER;
+        match (new_ranges.get(&span.place), stored_ranges.get(&span.place)) {
+            (Some(Some(_)), Some(Some(secret))) if is_marker => stored_text[secret.clone()].to_owned(),
+            _ => submitted.to_owned(),
         }
     })
 }
 
 /// Maps each location to its secret's byte range, or to `None` if several secrets share that
 /// location.
-fn by_place(spans: &[Span]) -> BTreeMap<PathHash, Option<Range<usize>>> {
-    let mut found = BTreeMap::new();
+fn ranges_by_location(spans: &[Span]) -> BTreeMap<PathHash, Option<Range<usize>>> {
+    let mut ranges = BTreeMap::new();
     for span in spans {
         let range = Some(span.range.clone());
-        found.entry(span.place).and_modify(|other| *other = None).or_insert(range);
+        ranges.entry(span.place).and_modify(|existing| *existing = None).or_insert(range);
     }
-    found
+    ranges
 }
 
 /// Returns the paths of the fields that contain the redaction marker.
-fn marked(spec: &MonitorSpec) -> Vec<String> {
-    fields(&serde_json::to_value(spec).unwrap_or_default(), &|text| text.contains(MARKER))
+fn fields_with_marker(spec: &MonitorSpec) -> Vec<String> {
+    matching_fields(&serde_json::to_value(spec).unwrap_or_default(), &|text| text.contains(MARKER))
 }
 
 /// Returns the paths of the strings in `json` that match `predicate`.
-fn fields(json: &Value, test: &dyn Fn(&str) -> bool) -> Vec<String> {
-    let mut found = Vec::new();
-    look(json, String::new(), test, &mut found);
-    found
+fn matching_fields(json: &Value, predicate: &dyn Fn(&str) -> bool) -> Vec<String> {
+    let mut paths = Vec::new();
+    collect_matching_fields(json, String::new(), predicate, &mut paths);
+    paths
 }
 
-fn look(json: &Value, field: String, test: &dyn Fn(&str) -> bool, found: &mut Vec<String>) {
+fn collect_matching_fields(json: &Value, field: String, predicate: &dyn Fn(&str) -> bool, paths: &mut Vec<String>) {
     match json {
-        Value::String(text) if test(text) => found.push(field),
+        Value::String(text) if predicate(text) => paths.push(field),
         Value::Array(items) => {
             for (index, item) in items.iter().enumerate() {
-                look(item, format!("{field}[{index}]"), test, found);
+                collect_matching_fields(item, format!("{field}[{index}]"), predicate, paths);
             }
         }
         Value::Object(fields) => {
             for (name, value) in fields {
                 let dot = if field.is_empty() { "" } else { "." };
-                look(value, format!("{field}{dot}{name}"), test, found);
+                collect_matching_fields(value, format!("{field}{dot}{name}"), predicate, paths);
             }
         }
         _ => {}

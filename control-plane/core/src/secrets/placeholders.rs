@@ -7,7 +7,7 @@ use super::{named, names};
 use hyperverge_protocol::placeholders::split_template;
 
 /// Authentication schemes that may precede the credentials in a header.
-const SCHEMES: [&str; 14] = [
+const AUTH_SCHEMES: [&str; 14] = [
     "api-key",
     "apikey",
     "basic",
@@ -26,30 +26,30 @@ const SCHEMES: [&str; 14] = [
 /// Characters that separate the parts of a header.
 const SEPARATORS: [char; 6] = [' ', '"', ':', ';', ',', '.'];
 /// Maximum number of consecutive separators. A longer run could be a password.
-const SEPARATORS_IN_A_ROW: usize = 3;
+const MAX_CONSECUTIVE_SEPARATORS: usize = 3;
 
 /// Returns `true` if `value` contains only placeholders, parameter names, an authentication scheme
 /// and separators.
-pub(super) fn only_passes_on(header: &str, value: &str) -> bool {
-    let is_scheme = |word: &str| SCHEMES.iter().any(|scheme| word.eq_ignore_ascii_case(scheme));
+pub(super) fn has_only_placeholders(header: &str, value: &str) -> bool {
+    let is_scheme = |word: &str| AUTH_SCHEMES.iter().any(|scheme| word.eq_ignore_ascii_case(scheme));
     let value = value.trim();
-    let rest = value.split_once(' ').filter(|(word, _)| is_scheme(word));
-    let rest = rest.map_or(value, |(_, rest)| rest);
+    let scheme_and_rest = value.split_once(' ').filter(|(word, _)| is_scheme(word));
+    let rest = scheme_and_rest.map_or(value, |(_, rest)| rest);
 
-    let is_name = |name: &str| {
+    let is_parameter_name = |name: &str| {
         name.chars().all(|c| c.is_ascii_alphanumeric() || "_-.".contains(c))
             && (header.eq_ignore_ascii_case("cookie") || names::is_secret(name))
     };
-    let is_open = |(text, placeholder): (&str, Option<&str>)| match text.trim_matches(SEPARATORS) {
-        "" => text.len() <= SEPARATORS_IN_A_ROW,
-        word => placeholder.is_some() && word.strip_suffix('=').is_some_and(is_name),
+    let is_safe_literal = |(text, placeholder): (&str, Option<&str>)| match text.trim_matches(SEPARATORS) {
+        "" => text.len() <= MAX_CONSECUTIVE_SEPARATORS,
+        word => placeholder.is_some() && word.strip_suffix('=').is_some_and(is_parameter_name),
     };
-    split_template(rest).any(|(_, placeholder)| placeholder.is_some()) && split_template(rest).all(is_open)
+    split_template(rest).any(|(_, placeholder)| placeholder.is_some()) && split_template(rest).all(is_safe_literal)
 }
 
 /// Returns `true` if `text` references named secrets and contains no literal secret.
-pub(super) fn only_names_secrets(text: &str) -> bool {
-    named::names(text).next().is_some() && only_passes_on("cookie", text.trim_matches(['\'', '\\']))
+pub(super) fn has_only_secret_references(text: &str) -> bool {
+    named::referenced_names(text).next().is_some() && has_only_placeholders("cookie", text.trim_matches(['\'', '\\']))
 }
 
 #[cfg(test)]
@@ -57,7 +57,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn placeholders_alone_stay_readable() {
+    fn placeholder_only_headers_are_not_secret() {
         for (header, value) in [
             ("X-Api-Key", "{{key}}"),
             ("Authorization", "Bearer {{ token }}"),
@@ -65,12 +65,12 @@ mod tests {
             ("Authorization", "Token token=\"{{token}}\""),
             ("Cookie", "sid={{sid}}; cart={{cart}}"),
         ] {
-            assert!(only_passes_on(header, value), "{value}");
+            assert!(has_only_placeholders(header, value), "{value}");
         }
     }
 
     #[test]
-    fn text_beside_a_placeholder_is_a_secret() {
+    fn literal_text_next_to_placeholder_is_secret() {
         for (header, value) in [
             ("Authorization", "Key k4Jq81Lm:{{token}}"),
             ("Authorization", "Bearer {{token}} k4Jq81Lm"),
@@ -83,7 +83,7 @@ mod tests {
             ("Cookie", "sid=hunter2; cart={{cart}}"),
             ("Cookie", "cart={{cart}}; sid=aHVudGVyMjI="),
         ] {
-            assert!(!only_passes_on(header, value), "{value}");
+            assert!(!has_only_placeholders(header, value), "{value}");
         }
     }
 }

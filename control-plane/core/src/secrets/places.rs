@@ -2,7 +2,7 @@
 //!
 //! When adding a section that contains secrets, add its fields to [`visit_sensitive_fields`].
 
-use super::placeholders::{only_names_secrets, only_passes_on};
+use super::placeholders::{has_only_secret_references, has_only_placeholders};
 use super::span::{PathHash, Span, redact_spans};
 use super::{MARKER, json, named, names, pairs};
 use hyperverge_protocol::monitor::{Auth, MonitorSpec};
@@ -11,29 +11,29 @@ use hyperverge_protocol::redaction::fields;
 use serde_json::{Map, Value};
 
 /// Minimum length of a URL path segment that is treated as a possible key.
-pub(super) const PATH_KEY_BYTES: usize = 16;
+pub(super) const MIN_PATH_KEY_BYTES: usize = 16;
 
 /// The format of a field, which determines the parts that are secret.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
-pub enum Form {
+pub enum FieldFormat {
     /// The entire value is secret.
     Secret,
     /// A URL in which the values of parameters with sensitive names are secret.
     Url,
     /// Like `Url`, but path segments that look like keys are also secret.
-    Hook,
+    WebhookUrl,
     /// A URL in which everything after the host is secret.
-    AfterHost,
+    SecretPathUrl,
     /// A proxy URL in which the password is secret.
-    Proxy,
+    ProxyUrl,
     /// Text in any syntax, in which values with sensitive names are secret.
     Text,
 }
 
 /// Calls `visitor` with the path, format and value of each field that may contain a secret.
-pub(super) fn visit(spec: &mut MonitorSpec, mut see: impl FnMut(String, Form, &mut String)) {
-    see("target".into(), Form::Url, &mut spec.target);
-    visit_auth(spec.http.auth.as_mut(), "http.auth", &mut see);
+pub(super) fn visit_sensitive_fields(spec: &mut MonitorSpec, mut visitor: impl FnMut(String, FieldFormat, &mut String)) {
+    visitor("target".into(), FieldFormat::Url, &mut spec.target);
+    visit_auth(spec.http.auth.as_mut(), "http.auth", &mut visitor);
 
     for (field, headers) in [
         ("http.headers", &mut spec.http.headers),
@@ -41,27 +41,27 @@ pub(super) fn visit(spec: &mut MonitorSpec, mut see: impl FnMut(String, Form, &m
         ("grpc.metadata", &mut spec.grpc.metadata),
     ] {
         for (name, value) in headers {
-            let form = if names::is_secret(name) { Form::Secret } else { Form::Text };
-            see(format!("{field}.{name}"), form, value);
+            let format = if names::is_secret(name) { FieldFormat::Secret } else { FieldFormat::Text };
+            visitor(format!("{field}.{name}"), format, value);
         }
     }
 
-    visit_steps(&mut spec.flow.steps, &mut see);
+    visit_steps(&mut spec.flow.steps, &mut visitor);
     if let Some(graphql) = &mut spec.http.graphql {
-        visit_json(&mut graphql.variables, "http.graphql.variables", false, &mut see);
+        visit_json(&mut graphql.variables, "http.graphql.variables", false, &mut visitor);
     }
 
-    for (field, form, text) in [
-        ("http.body", Form::Text, &mut spec.http.body),
-        ("http.proxy", Form::Proxy, &mut spec.http.proxy),
-        ("dns.server", Form::Url, &mut spec.dns.server),
-        ("tls.key", Form::Secret, &mut spec.tls.key),
-        ("login.password", Form::Secret, &mut spec.login.password),
-        ("websocket.send", Form::Text, &mut spec.websocket.send),
-        ("udp.send", Form::Text, &mut spec.udp.send),
+    for (field, format, text) in [
+        ("http.body", FieldFormat::Text, &mut spec.http.body),
+        ("http.proxy", FieldFormat::ProxyUrl, &mut spec.http.proxy),
+        ("dns.server", FieldFormat::Url, &mut spec.dns.server),
+        ("tls.key", FieldFormat::Secret, &mut spec.tls.key),
+        ("login.password", FieldFormat::Secret, &mut spec.login.password),
+        ("websocket.send", FieldFormat::Text, &mut spec.websocket.send),
+        ("udp.send", FieldFormat::Text, &mut spec.udp.send),
     ] {
         if let Some(text) = text {
-            see(field.into(), form, text);
+            visitor(field.into(), format, text);
         }
     }
 }
@@ -70,24 +70,24 @@ pub(super) fn visit(spec: &mut MonitorSpec, mut see: impl FnMut(String, Form, &m
 /// sensitive name.
 fn visit_json(
     fields: &mut Map<String, Value>,
-    at: &str,
+    prefix: &str,
     is_secret: bool,
-    see: &mut impl FnMut(String, Form, &mut String),
+    visitor: &mut impl FnMut(String, FieldFormat, &mut String),
 ) {
     for (name, value) in fields {
         let is_secret = is_secret || names::is_secret(name);
-        let mut open = vec![(format!("{at}.{name}"), value)];
-        while let Some((field, value)) = open.pop() {
+        let mut stack = vec![(format!("{prefix}.{name}"), value)];
+        while let Some((field, value)) = stack.pop() {
             match value {
                 Value::String(text) => {
-                    see(field, if is_secret { Form::Secret } else { Form::Text }, text);
+                    visitor(field, if is_secret { FieldFormat::Secret } else { FieldFormat::Text }, text);
                 }
-                Value::Object(inner) => visit_json(inner, &field, is_secret, see),
-                Value::Array(items) => open.extend(
+                Value::Object(inner) => visit_json(inner, &field, is_secret, visitor),
+                Value::Array(items) => stack.extend(
                     items
                         .iter_mut()
                         .enumerate()
-                        .map(|(index, it)| (format!("{field}[{index}]"), it)),
+                        .map(|(index, item)| (format!("{field}[{index}]"), item)),
                 ),
                 Value::Null | Value::Bool(_) | Value::Number(_) => {}
             }
@@ -95,27 +95,27 @@ fn visit_json(
     }
 }
 
-fn visit_auth(auth: Option<&mut Auth>, at: &str, see: &mut impl FnMut(String, Form, &mut String)) {
-    let mut see = |field: &str, form, text: &mut String| see(format!("{at}.{field}"), form, text);
+fn visit_auth(auth: Option<&mut Auth>, prefix: &str, visitor: &mut impl FnMut(String, FieldFormat, &mut String)) {
+    let mut visit_field = |field: &str, format, text: &mut String| visitor(format!("{prefix}.{field}"), format, text);
     match auth {
         Some(Auth::Basic(login)) => {
-            see("basic.username", Form::Secret, &mut login.username);
-            see("basic.password", Form::Secret, &mut login.password);
+            visit_field("basic.username", FieldFormat::Secret, &mut login.username);
+            visit_field("basic.password", FieldFormat::Secret, &mut login.password);
         }
         Some(Auth::Digest(login)) => {
-            see("digest.username", Form::Secret, &mut login.username);
-            see("digest.password", Form::Secret, &mut login.password);
+            visit_field("digest.username", FieldFormat::Secret, &mut login.username);
+            visit_field("digest.password", FieldFormat::Secret, &mut login.password);
         }
-        Some(Auth::Bearer(token)) if is_open("authorization", token) => {}
-        Some(Auth::Bearer(token)) => see("bearer", Form::Secret, token),
+        Some(Auth::Bearer(token)) if is_secret_free("authorization", token) => {}
+        Some(Auth::Bearer(token)) => visit_field("bearer", FieldFormat::Secret, token),
         Some(Auth::Oauth2(client)) => {
-            see("oauth2.token_url", Form::Url, &mut client.token_url);
-            see("oauth2.client_secret", Form::Secret, &mut client.client_secret);
+            visit_field("oauth2.token_url", FieldFormat::Url, &mut client.token_url);
+            visit_field("oauth2.client_secret", FieldFormat::Secret, &mut client.client_secret);
         }
         Some(Auth::AwsSigv4(keys)) => {
-            see("aws_sigv4.secret_access_key", Form::Secret, &mut keys.secret_access_key);
+            visit_field("aws_sigv4.secret_access_key", FieldFormat::Secret, &mut keys.secret_access_key);
             if let Some(token) = &mut keys.session_token {
-                see("aws_sigv4.session_token", Form::Secret, token);
+                visit_field("aws_sigv4.session_token", FieldFormat::Secret, token);
             }
         }
         None => {}
@@ -123,59 +123,59 @@ fn visit_auth(auth: Option<&mut Auth>, at: &str, see: &mut impl FnMut(String, Fo
 }
 
 /// Like [`visit_sensitive_fields`], but for the steps of a flow.
-pub(super) fn visit_steps(steps: &mut [FlowStep], mut see: impl FnMut(String, Form, &mut String)) {
+pub(super) fn visit_steps(steps: &mut [FlowStep], mut visitor: impl FnMut(String, FieldFormat, &mut String)) {
     for step in steps {
         // Identify steps by name, because their indices change when other steps are added or
         // removed.
-        let at = format!("flow.steps[{}]", step.name);
-        see(format!("{at}.path"), Form::Url, &mut step.path);
+        let prefix = format!("flow.steps[{}]", step.name);
+        visitor(format!("{prefix}.path"), FieldFormat::Url, &mut step.path);
         if let Some(url) = &mut step.url {
-            see(format!("{at}.url"), Form::Url, url);
+            visitor(format!("{prefix}.url"), FieldFormat::Url, url);
         }
-        visit_auth(step.auth.as_mut(), &format!("{at}.auth"), &mut see);
+        visit_auth(step.auth.as_mut(), &format!("{prefix}.auth"), &mut visitor);
         for (name, value) in &mut step.headers {
-            let form = if names::is_secret(name) { Form::Secret } else { Form::Text };
-            if !is_open(name, value) {
-                see(format!("{at}.headers.{name}"), form, value);
+            let format = if names::is_secret(name) { FieldFormat::Secret } else { FieldFormat::Text };
+            if !is_secret_free(name, value) {
+                visitor(format!("{prefix}.headers.{name}"), format, value);
             }
         }
         if let Some(body) = &mut step.body {
-            see(format!("{at}.body"), Form::Text, body);
+            visitor(format!("{prefix}.body"), FieldFormat::Text, body);
         }
     }
 }
 
 /// Returns `true` if a header contains neither a literal secret nor a secret reference.
-fn is_open(header: &str, value: &str) -> bool {
-    only_passes_on(header, value) && named::names(value).next().is_none()
+fn is_secret_free(header: &str, value: &str) -> bool {
+    has_only_placeholders(header, value) && named::referenced_names(value).next().is_none()
 }
 
-impl Form {
+impl FieldFormat {
     /// Replaces each secret in `text` with the redaction marker.
     pub(crate) fn redact(self, text: &str) -> String {
-        redact_spans(text, &self.spans(text))
+        redact_spans(text, &self.secret_spans(text))
     }
 
     /// Returns the secrets in `text` exactly as written, including any quotes.
     pub(crate) fn secrets(self, text: &str) -> impl Iterator<Item = &str> {
-        self.spans(text).into_iter().map(|span| &text[span.range])
+        self.secret_spans(text).into_iter().map(|span| &text[span.range])
     }
 
     /// Returns the spans of the secrets in `text`, in order.
-    pub(super) fn spans(self, text: &str) -> Vec<Span> {
-        let mut spans = self.candidates(text);
-        spans.retain(|span| !only_names_secrets(&text[span.range.clone()]));
+    pub(super) fn secret_spans(self, text: &str) -> Vec<Span> {
+        let mut spans = self.candidate_spans(text);
+        spans.retain(|span| !has_only_secret_references(&text[span.range.clone()]));
         spans
     }
 
-    fn candidates(self, text: &str) -> Vec<Span> {
+    fn candidate_spans(self, text: &str) -> Vec<Span> {
         match self {
             Self::Secret if text.is_empty() => Vec::new(),
             Self::Secret => vec![Span::new(0..text.len(), PathHash::ROOT)],
-            Self::Url => url(text, |_| false),
-            Self::Hook => url(text, |part| part == MARKER || is_key(part)),
-            Self::AfterHost => after_host(text).into_iter().collect(),
-            Self::Proxy => password(text).into_iter().collect(),
+            Self::Url => url_secret_spans(text, |_| false),
+            Self::WebhookUrl => url_secret_spans(text, |segment| segment == MARKER || looks_like_key(segment)),
+            Self::SecretPathUrl => span_after_host(text).into_iter().collect(),
+            Self::ProxyUrl => proxy_password_span(text).into_iter().collect(),
             Self::Text => fields::spans(text),
         }
     }
@@ -187,49 +187,49 @@ impl Form {
     }
 }
 
-fn url(text: &str, is_key: impl Fn(&str) -> bool) -> Vec<Span> {
-    let path = text.find(['?', '#']).unwrap_or(text.len());
-    let mut found = Vec::new();
-    let host = text.find("://").map_or(0, |at| at + 3).min(path);
-    let mut at = text[host..path].find('/').map_or(path, |slash| host + slash);
+fn url_secret_spans(text: &str, is_key: impl Fn(&str) -> bool) -> Vec<Span> {
+    let path_end = text.find(['?', '#']).unwrap_or(text.len());
+    let mut spans = Vec::new();
+    let host_start = text.find("://").map_or(0, |index| index + 3).min(path_end);
+    let mut offset = text[host_start..path_end].find('/').map_or(path_end, |slash| host_start + slash);
 
     // Include the preceding path in a key's location, because that path determines who owns the
     // key.
-    let mut place = PathHash::ROOT.child("path");
-    for part in text[at..path].split_inclusive(['/', ';']) {
-        let name = part.trim_end_matches(['/', ';']);
+    let mut location = PathHash::ROOT.child("path");
+    for segment in text[offset..path_end].split_inclusive(['/', ';']) {
+        let name = segment.trim_end_matches(['/', ';']);
         if let Some((name, value)) = name.split_once('=').filter(|(name, _)| names::is_secret(name))
         {
-            let start = at + name.len() + 1;
-            found.push(Span::new(start..start + value.len(), place.child(name)));
+            let start = offset + name.len() + 1;
+            spans.push(Span::new(start..start + value.len(), location.child(name)));
         } else if is_key(name) {
-            found.push(Span::new(at..at + name.len(), place));
+            spans.push(Span::new(offset..offset + name.len(), location));
         } else {
-            place = place.child(name);
+            location = location.child(name);
         }
-        at += part.len();
+        offset += segment.len();
     }
-    found.retain(|span| !span.range.is_empty());
+    spans.retain(|span| !span.range.is_empty());
 
-    if path < text.len() {
-        found.extend(pairs::spans(&text[path + 1..], path + 1, PathHash::ROOT.child("query")));
+    if path_end < text.len() {
+        spans.extend(pairs::spans(&text[path_end + 1..], path_end + 1, PathHash::ROOT.child("query")));
     }
-    found
+    spans
 }
 
-fn after_host(url: &str) -> Option<Span> {
-    let host = url.find("://")? + 3;
-    let start = host + url[host..].find(['/', '?', '#'])? + 1;
+fn span_after_host(url: &str) -> Option<Span> {
+    let host_start = url.find("://")? + 3;
+    let start = host_start + url[host_start..].find(['/', '?', '#'])? + 1;
     (start < url.len()).then(|| Span::new(start..url.len(), PathHash::ROOT))
 }
 
-fn is_key(part: &str) -> bool {
-    let has = |test: fn(&u8) -> bool| part.as_bytes().iter().any(test);
-    let is_mixed = has(u8::is_ascii_uppercase) && has(u8::is_ascii_lowercase);
-    part.len() >= PATH_KEY_BYTES && (has(u8::is_ascii_digit) || is_mixed)
+fn looks_like_key(segment: &str) -> bool {
+    let contains_any = |predicate: fn(&u8) -> bool| segment.as_bytes().iter().any(predicate);
+    let is_mixed_case = contains_any(u8::is_ascii_uppercase) && contains_any(u8::is_ascii_lowercase);
+    segment.len() >= MIN_PATH_KEY_BYTES && (contains_any(u8::is_ascii_digit) || is_mixed_case)
 }
 
-fn password(proxy: &str) -> Option<Span> {
+fn proxy_password_span(proxy: &str) -> Option<Span> {
     let start = proxy.find("://")? + 3;
     let end = proxy.rfind('@')?;
     let colon = start + proxy.get(start..end)?.find(':')?;
@@ -242,36 +242,36 @@ mod tests {
     use crate::secrets::span::redact_spans;
 
     #[test]
-    fn only_the_secret_part_is_hidden() {
-        for (form, text, expected) in [
-            (Form::Url, "https://a.test/x?q=1&token=a%26&y=2", "https://a.test/x?q=1&token=#&y=2"),
-            (Form::Url, "https://a.test/x;jsessionid=a?b=c", "https://a.test/x;jsessionid=#?b=c"),
-            (Form::Url, "https://a.test/?next=%2F%3Ftoken%3Da&b=c", "https://a.test/?next=#&b=c"),
-            (Form::Url, "https://a.test/?next=http://b.test/?key=a", "https://a.test/?next=#"),
+    fn redacts_only_secret_part_of_each_format() {
+        for (format, text, expected) in [
+            (FieldFormat::Url, "https://a.test/x?q=1&token=a%26&y=2", "https://a.test/x?q=1&token=#&y=2"),
+            (FieldFormat::Url, "https://a.test/x;jsessionid=a?b=c", "https://a.test/x;jsessionid=#?b=c"),
+            (FieldFormat::Url, "https://a.test/?next=%2F%3Ftoken%3Da&b=c", "https://a.test/?next=#&b=c"),
+            (FieldFormat::Url, "https://a.test/?next=http://b.test/?key=a", "https://a.test/?next=#"),
             (
-                Form::Url,
+                FieldFormat::Url,
                 "https://a.test/?next=http://b.test/",
                 "https://a.test/?next=http://b.test/",
             ),
-            (Form::Url, "https://a.test/?token", "https://a.test/?token"),
-            (Form::Url, "db.test:5432", "db.test:5432"),
-            (Form::AfterHost, "https://a.test/services/T0/B0/x?y=z", "https://a.test/#"),
-            (Form::AfterHost, "https://a.test:8443/", "https://a.test:8443/"),
-            (Form::Proxy, "http://me:a%40:b@proxy.test:1", "http://me:#@proxy.test:1"),
-            (Form::Proxy, "http://proxy.test:1", "http://proxy.test:1"),
-            (Form::Secret, "all", "#"),
-            (Form::Secret, "", ""),
-            (Form::Text, "{\"token\": 1}", "{\"token\": \"#\"}"),
-            (Form::Text, "user=me&password=a%26b&x=1\n", "user=me&password=#&x=1\n"),
-            (Form::Text, "user%5Bpassword%5D=a&x=1", "user%5Bpassword%5D=#&x=1"),
-            (Form::Text, "payload=%7B%22password%22%3A%22a%22%7D&x=1", "payload=#&x=1"),
-            (Form::Text, "text/html", "text/html"),
+            (FieldFormat::Url, "https://a.test/?token", "https://a.test/?token"),
+            (FieldFormat::Url, "db.test:5432", "db.test:5432"),
+            (FieldFormat::SecretPathUrl, "https://a.test/services/T0/B0/x?y=z", "https://a.test/#"),
+            (FieldFormat::SecretPathUrl, "https://a.test:8443/", "https://a.test:8443/"),
+            (FieldFormat::ProxyUrl, "http://me:a%40:b@proxy.test:1", "http://me:#@proxy.test:1"),
+            (FieldFormat::ProxyUrl, "http://proxy.test:1", "http://proxy.test:1"),
+            (FieldFormat::Secret, "all", "#"),
+            (FieldFormat::Secret, "", ""),
+            (FieldFormat::Text, "{\"token\": 1}", "{\"token\": \"#\"}"),
+            (FieldFormat::Text, "user=me&password=a%26b&x=1\n", "user=me&password=#&x=1\n"),
+            (FieldFormat::Text, "user%5Bpassword%5D=a&x=1", "user%5Bpassword%5D=#&x=1"),
+            (FieldFormat::Text, "payload=%7B%22password%22%3A%22a%22%7D&x=1", "payload=#&x=1"),
+            (FieldFormat::Text, "text/html", "text/html"),
         ] {
-            let shown = redact_spans(text, &form.spans(text)).replace("__redacted__", "#");
-            assert_eq!(shown, expected);
+            let actual = redact_spans(text, &format.secret_spans(text)).replace("__redacted__", "#");
+            assert_eq!(actual, expected);
         }
         // Values nested tens of thousands of levels deep must be handled too.
-        let deep = "a=".repeat(32_000);
-        assert_eq!(Form::Text.spans(&deep), []);
+        let deeply_nested = "a=".repeat(32_000);
+        assert_eq!(FieldFormat::Text.secret_spans(&deeply_nested), []);
     }
 }

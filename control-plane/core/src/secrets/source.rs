@@ -7,10 +7,10 @@ use std::fmt;
 use std::str::FromStr;
 
 /// Maximum length of a source string. An ARN alone can be 2,048 bytes.
-const SOURCE_BYTES: usize = 2_304;
+const MAX_SOURCE_BYTES: usize = 2_304;
 
 /// Placeholder for the organisation ID in a [`Grant`].
-const ORGANISATION: &str = "{organisation}";
+const ORGANISATION_PLACEHOLDER: &str = "{organisation}";
 
 #[derive(
     Debug,
@@ -25,15 +25,15 @@ const ORGANISATION: &str = "{organisation}";
     strum::VariantArray,
 )]
 #[strum(serialize_all = "lowercase", ascii_case_insensitive)]
-pub enum Manager {
+pub enum SecretManagerKind {
     File,
     Vault,
     Aws,
 }
 
-impl Manager {
+impl SecretManagerKind {
     /// Returns the name used in user-facing messages.
-    pub fn title(self) -> &'static str {
+    pub fn display_name(self) -> &'static str {
         match self {
             Self::File => "the control plane's files",
             Self::Vault => "Vault",
@@ -45,7 +45,7 @@ impl Manager {
 /// The location of a secret, written as `manager:path#key`.
 #[derive(Debug, Clone, PartialEq, Eq, PartialOrd, Ord)]
 pub struct SecretSource {
-    pub manager: Manager,
+    pub manager: SecretManagerKind,
     pub path: String,
     /// The field to read from the JSON object at `path`.
     pub key: Option<String>,
@@ -56,17 +56,17 @@ impl FromStr for SecretSource {
 
     fn from_str(text: &str) -> Result<Self, Self::Err> {
         let (manager, rest) = text.trim().split_once(':').ok_or(ParseSourceError::Malformed)?;
-        let manager: Manager = manager.parse().map_err(|_| ParseSourceError::Malformed)?;
+        let manager: SecretManagerKind = manager.parse().map_err(|_| ParseSourceError::Malformed)?;
         let (path, key) =
             rest.split_once('#').map_or((rest, None), |(path, key)| (path, Some(key)));
         let path = match manager {
-            Manager::File => path.strip_prefix("//").unwrap_or(path),
-            Manager::Vault => path.trim_start_matches('/'),
-            Manager::Aws => path,
+            SecretManagerKind::File => path.strip_prefix("//").unwrap_or(path),
+            SecretManagerKind::Vault => path.trim_start_matches('/'),
+            SecretManagerKind::Aws => path,
         };
 
-        let fits = text.len() <= SOURCE_BYTES && !text.trim().contains(char::is_control);
-        if !fits || path.is_empty() || (manager == Manager::File && !path.starts_with('/')) {
+        let is_well_formed = text.len() <= MAX_SOURCE_BYTES && !text.trim().contains(char::is_control);
+        if !is_well_formed || path.is_empty() || (manager == SecretManagerKind::File && !path.starts_with('/')) {
             return Err(ParseSourceError::Malformed);
         }
         // Reject paths that could escape a grant, including after the server decodes them.
@@ -90,16 +90,16 @@ impl fmt::Display for SecretSource {
 impl SecretSource {
     /// Extracts the secret from the document stored at the path. Vault always stores a JSON object,
     /// and the key may be omitted if that object has only one field.
-    pub fn select(&self, text: String) -> Result<String, SelectKeyError> {
-        if self.key.is_none() && self.manager != Manager::Vault {
+    pub fn extract_value(&self, text: String) -> Result<String, SelectKeyError> {
+        if self.key.is_none() && self.manager != SecretManagerKind::Vault {
             return Ok(text);
         }
         let Ok(Value::Object(fields)) = serde_json::from_str(text.trim_start_matches('\u{feff}'))
         else {
             return Err(SelectKeyError::NotAnObject);
         };
-        let only = fields.values().next().filter(|_| fields.len() == 1);
-        match self.key.as_ref().map_or(only, |key| fields.get(key)) {
+        let sole_value = fields.values().next().filter(|_| fields.len() == 1);
+        match self.key.as_ref().map_or(sole_value, |key| fields.get(key)) {
             Some(Value::String(text)) => Ok(text.clone()),
             Some(Value::Number(number)) => Ok(number.to_string()),
             Some(_) => Err(SelectKeyError::NotAString),
@@ -121,8 +121,8 @@ impl FromStr for Grant {
     type Err = ParseSourceError;
 
     fn from_str(text: &str) -> Result<Self, Self::Err> {
-        let owned = text.split_once('=').filter(|(owner, _)| !owner.contains(':'));
-        let (owner, source) = owned.map_or((None, text), |(owner, rest)| (Some(owner), rest));
+        let owner_and_source = text.split_once('=').filter(|(owner, _)| !owner.contains(':'));
+        let (owner, source) = owner_and_source.map_or((None, text), |(owner, rest)| (Some(owner), rest));
         let organisation = owner.map(|owner| owner.trim().parse()).transpose();
         let organisation = organisation.map_err(|_| ParseSourceError::InvalidOrganisation)?;
         let source: SecretSource = source.trim().trim_end_matches('*').parse()?;
@@ -135,12 +135,12 @@ impl FromStr for Grant {
 
 impl Grant {
     /// Returns the path granted to `organisation`, if `source` is at or under that path.
-    pub fn covers(&self, organisation: OrganisationId, source: &SecretSource) -> Option<String> {
-        let path = self.source.path.replace(ORGANISATION, &organisation.to_string());
+    pub fn matching_prefix(&self, organisation: OrganisationId, source: &SecretSource) -> Option<String> {
+        let path = self.source.path.replace(ORGANISATION_PLACEHOLDER, &organisation.to_string());
         let rest = source.path.strip_prefix(&path)?;
-        let is_below = rest.is_empty() || rest.starts_with('/') || path.ends_with(['/', ':']);
-        let is_own = self.organisation.is_none_or(|owner| owner == organisation);
-        (is_below && is_own && self.source.manager == source.manager).then_some(path)
+        let is_under_path = rest.is_empty() || rest.starts_with('/') || path.ends_with(['/', ':']);
+        let matches_organisation = self.organisation.is_none_or(|owner| owner == organisation);
+        (is_under_path && matches_organisation && self.source.manager == source.manager).then_some(path)
     }
 }
 
@@ -175,34 +175,34 @@ mod tests {
     use super::*;
 
     #[test]
-    fn grant_covers_only_paths_below_it() {
-        let (own, other) = (OrganisationId::from_u128(1), OrganisationId::from_u128(2));
+    fn grant_matches_only_descendant_paths() {
+        let (own_org, other_org) = (OrganisationId::from_u128(1), OrganisationId::from_u128(2));
         for (grant, source, expected) in [
             ("vault:secret/data/shop".to_owned(), "Vault:/secret/data/shop/a#b".to_owned(), true),
             ("vault:secret/data/shop".into(), "vault:secret/data/shopping".into(), false),
             ("vault:shop/*".into(), "aws:shop/a".into(), false),
             ("file:/run/secrets/".into(), "file:///run/secrets/a".into(), true),
-            (format!("{own}=aws:shop/"), "aws:shop/a".into(), true),
-            (format!("{other}=aws:shop/"), "aws:shop/a".into(), false),
-            ("aws:{organisation}/".into(), format!("aws:{own}/a"), true),
-            ("aws:{organisation}/".into(), format!("aws:{other}/a"), false),
+            (format!("{own_org}=aws:shop/"), "aws:shop/a".into(), true),
+            (format!("{other_org}=aws:shop/"), "aws:shop/a".into(), false),
+            ("aws:{organisation}/".into(), format!("aws:{own_org}/a"), true),
+            ("aws:{organisation}/".into(), format!("aws:{other_org}/a"), false),
         ] {
-            let found = grant.parse::<Grant>().unwrap().covers(own, &source.parse().unwrap());
-            assert_eq!(found.is_some(), expected, "{grant} {source}");
+            let prefix = grant.parse::<Grant>().unwrap().matching_prefix(own_org, &source.parse().unwrap());
+            assert_eq!(prefix.is_some(), expected, "{grant} {source}");
         }
-        for wrong in ["file:/run/../etc", "vault:a/%2e%2e/b", "vault:a?b", "file:a", "gcp:a", "a"] {
-            assert!(wrong.parse::<SecretSource>().is_err(), "{wrong}");
+        for invalid in ["file:/run/../etc", "vault:a/%2e%2e/b", "vault:a?b", "file:a", "gcp:a", "a"] {
+            assert!(invalid.parse::<SecretSource>().is_err(), "{invalid}");
         }
     }
 
     #[test]
-    fn key_selects_a_field() {
-        let select =
-            |source: &str, text: &str| source.parse::<SecretSource>().unwrap().select(text.into());
-        assert_eq!(select("aws:a", r#"{"a":1}"#).as_deref(), Ok(r#"{"a":1}"#));
-        assert_eq!(select("aws:a#pin", r#"{"pin":1234,"b":2}"#).as_deref(), Ok("1234"));
-        assert_eq!(select("vault:a", r#"{"token":"x"}"#).as_deref(), Ok("x"));
-        assert!(select("vault:a", r#"{"a":"x","b":"y"}"#).is_err());
-        assert!(select("file:/a#b", "text").is_err());
+    fn key_selects_json_field() {
+        let extract =
+            |source: &str, text: &str| source.parse::<SecretSource>().unwrap().extract_value(text.into());
+        assert_eq!(extract("aws:a", r#"{"a":1}"#).as_deref(), Ok(r#"{"a":1}"#));
+        assert_eq!(extract("aws:a#pin", r#"{"pin":1234,"b":2}"#).as_deref(), Ok("1234"));
+        assert_eq!(extract("vault:a", r#"{"token":"x"}"#).as_deref(), Ok("x"));
+        assert!(extract("vault:a", r#"{"a":"x","b":"y"}"#).is_err());
+        assert!(extract("file:/a#b", "text").is_err());
     }
 }

@@ -4,17 +4,17 @@ use super::*;
 use proptest::prelude::*;
 use serde_json::{Value, json};
 
-fn spec(parts: Value) -> MonitorSpec {
+fn spec_with(overrides: Value) -> MonitorSpec {
     let mut spec = json!({"name": "a", "target": "https://a.test/x"});
-    for (name, value) in parts.as_object().expect("an object") {
+    for (name, value) in overrides.as_object().expect("an object") {
         spec[name] = value.clone();
     }
     serde_json::from_value(spec).expect("a specification")
 }
 
 /// Returns a monitor with a secret in every field that can hold one.
-fn full() -> MonitorSpec {
-    spec(json!({
+fn spec_with_all_secrets() -> MonitorSpec {
+    spec_with(json!({
         "target": "https://a.test/x?q=1&api_key=s3cret-1",
         "http": {
             "method": "POST",
@@ -31,32 +31,32 @@ fn full() -> MonitorSpec {
 }
 
 #[test]
-fn nothing_secret_is_shown_and_the_rest_is() {
-    let shown = serde_json::to_string(&redact(&full())).expect("JSON");
-    assert!(!shown.contains("s3cret") && !shown.contains("12345"), "{shown}");
-    for open in ["q=1", "api_key=", "text/html", "user", "me", "proxy.test:3128", "public"] {
-        assert!(shown.contains(open), "{open} in {shown}");
+fn redact_hides_secrets_and_keeps_other_text() {
+    let redacted_json = serde_json::to_string(&redact(&spec_with_all_secrets())).expect("JSON");
+    assert!(!redacted_json.contains("s3cret") && !redacted_json.contains("12345"), "{redacted_json}");
+    for visible in ["q=1", "api_key=", "text/html", "user", "me", "proxy.test:3128", "public"] {
+        assert!(redacted_json.contains(visible), "{visible} in {redacted_json}");
     }
 }
 
 #[test]
-fn what_is_shown_comes_back_as_it_was() {
-    let full = full();
-    assert_eq!(restore(redact(&full), Some(&full)), Ok(full.clone()));
+fn redact_and_restore_round_trip() {
+    let stored = spec_with_all_secrets();
+    assert_eq!(restore(redact(&stored), Some(&stored)), Ok(stored.clone()));
 
-    let mut changed = redact(&full);
+    let mut changed = redact(&stored);
     changed.target = changed.target.replace("q=1", "q=2");
     changed.http.body = changed.http.body.map(|body| body.replace("me", "you"));
     changed.http.headers.insert("Accept".into(), "text/plain".into());
-    let restored = restore(changed, Some(&full)).expect("the same destination");
+    let restored = restore(changed, Some(&stored)).expect("the same destination");
     assert_eq!(restored.target, "https://a.test/x?q=2&api_key=s3cret-1");
     let body = restored.http.body.expect("a body");
     assert_eq!(body, "{\"user\": \"you\", \"password\": \"s3cret-3\", \"pin\": 12345}");
 }
 
 #[test]
-fn a_new_monitor_cannot_ask_for_a_stored_secret() {
-    let fields: Vec<String> = restore(redact(&full()), None)
+fn new_monitor_cannot_use_redaction_marker() {
+    let fields: Vec<String> = restore(redact(&spec_with_all_secrets()), None)
         .expect_err("refused")
         .into_iter()
         .map(|problem| problem.field)
@@ -67,8 +67,8 @@ fn a_new_monitor_cannot_ask_for_a_stored_secret() {
 }
 
 #[test]
-fn a_secret_does_not_move_to_another_name() {
-    let stored = spec(json!({"http": {
+fn secret_cannot_move_to_another_field() {
+    let stored = spec_with(json!({"http": {
         "method": "POST", "headers": {"X-Token": "a"}, "body": "token=b&x=1",
     }}));
     for http in [
@@ -81,30 +81,30 @@ fn a_secret_does_not_move_to_another_name() {
         json!({"auth": {"bearer": MARKER}}),
         json!({"method": "POST", "body": format!("{{\"max token\": {MARKER}\n}}")}),
     ] {
-        let refused = restore(spec(json!({"http": http})), Some(&stored));
-        assert_eq!(refused.expect_err("refused").len(), 1, "{http}");
+        let result = restore(spec_with(json!({"http": http})), Some(&stored));
+        assert_eq!(result.expect_err("refused").len(), 1, "{http}");
     }
 
-    let lower = json!({"http": {"method": "POST", "headers": {"x-token": MARKER}}});
-    let kept = restore(spec(lower), Some(&stored)).expect("the same header");
-    assert_eq!(kept.http.headers["x-token"], "a");
+    let lowercase_header = json!({"http": {"method": "POST", "headers": {"x-token": MARKER}}});
+    let restored = restore(spec_with(lowercase_header), Some(&stored)).expect("the same header");
+    assert_eq!(restored.http.headers["x-token"], "a");
 }
 
 /// Each rejected change affects who receives the secret or how it is protected in transit.
 #[test]
-fn a_secret_goes_nowhere_new() {
-    let with = |more: Value| {
-        let mut parts = json!({"http": {"auth": {"bearer": "s3cret"}}});
-        for (name, value) in more.as_object().expect("an object") {
+fn restore_fails_when_destination_changes() {
+    let bearer_spec = |overrides: Value| {
+        let mut merged = json!({"http": {"auth": {"bearer": "s3cret"}}});
+        for (name, value) in overrides.as_object().expect("an object") {
             match value.as_object().filter(|_| name == "http") {
-                Some(fields) => fields.iter().for_each(|(k, v)| parts["http"][k] = v.clone()),
-                None => parts[name] = value.clone(),
+                Some(fields) => fields.iter().for_each(|(k, v)| merged["http"][k] = v.clone()),
+                None => merged[name] = value.clone(),
             }
         }
-        spec(parts)
+        spec_with(merged)
     };
 
-    let stored = with(json!({}));
+    let stored = bearer_spec(json!({}));
     for (change, field) in [
         (json!({"target": "http://a.test/x"}), "target"),
         (json!({"target": "https://b.test/x"}), "target"),
@@ -119,11 +119,11 @@ fn a_secret_goes_nowhere_new() {
         (json!({"tls": {"pins": ["00"]}}), "tls"),
         (json!({"kind": "tcp"}), "kind"),
     ] {
-        let problems = restore(redact(&with(change.clone())), Some(&stored)).expect_err("refused");
+        let problems = restore(redact(&bearer_spec(change.clone())), Some(&stored)).expect_err("refused");
         assert_eq!(problems[0].field, "http.auth.bearer", "{change}");
         assert!(problems[0].rule.contains(&format!("because {field} changes")), "{problems:?}");
         // The change is allowed if the user supplies the secret again.
-        assert!(restore(with(change), Some(&stored)).is_ok());
+        assert!(restore(bearer_spec(change), Some(&stored)).is_ok());
     }
 
     for harmless in [
@@ -131,35 +131,35 @@ fn a_secret_goes_nowhere_new() {
         json!({"interval": "30s"}),
         json!({"http": {"redirects": 0}}),
     ] {
-        let kept = restore(redact(&with(harmless.clone())), Some(&stored));
-        assert_eq!(kept, Ok(with(harmless)));
+        let restored = restore(redact(&bearer_spec(harmless.clone())), Some(&stored));
+        assert_eq!(restored, Ok(bearer_spec(harmless)));
     }
 }
 
 /// Each list entry keeps its own secret when the list is reordered.
 #[test]
-fn entries_of_a_list_do_not_swap_their_secrets() {
-    let body = |body: &str| spec(json!({"http": {"method": "POST", "body": body}}));
+fn reordered_list_entries_keep_their_secrets() {
+    let body = |body: &str| spec_with(json!({"http": {"method": "POST", "body": body}}));
     let ann = r#"{"user":"ann","password":"a"}"#;
     let bob = r#"{"user":"bob","password":"b"}"#;
     let stored = body(&format!("[{ann},{bob}]"));
     for entries in [bob.to_owned(), format!("[{bob}, {ann}]"), format!("[{bob}]")] {
-        let kept = restore(redact(&body(&entries)), Some(&stored));
-        assert_eq!(kept.is_ok(), entries.starts_with('['), "{entries}");
-        assert!(kept.is_err() || kept == Ok(body(&entries)));
+        let restored = restore(redact(&body(&entries)), Some(&stored));
+        assert_eq!(restored.is_ok(), entries.starts_with('['), "{entries}");
+        assert!(restored.is_err() || restored == Ok(body(&entries)));
     }
 
-    let query =
+    let with_query =
         |query: &str| body(&json!({"variables": {"password": "a"}, "query": query}).to_string());
-    let stored = query("mutation($password: String!) { login(password: $password) }");
-    let given = redact(&query("mutation($password: String!) { post(text: $password) }"));
-    assert!(restore(given, Some(&stored)).is_err());
+    let stored = with_query("mutation($password: String!) { login(password: $password) }");
+    let edited = redact(&with_query("mutation($password: String!) { post(text: $password) }"));
+    assert!(restore(edited, Some(&stored)).is_err());
 }
 
 /// Editing the text around a marker must not move the secret to a position that isn't redacted.
 #[test]
-fn a_secret_is_not_shown_in_another_text() {
-    for (stored, given) in [
+fn editing_surrounding_text_cannot_reveal_secret() {
+    for (stored, edited) in [
         ("{\"user\":\"me\",\"password\":\"a\"}", "{\"max password\": #\n}"),
         ("{\"user\":\"me\",\"password\":\"a\"}", "password=#"),
         ("key: |\n  a\n  b\n", "key=#"),
@@ -167,96 +167,96 @@ fn a_secret_is_not_shown_in_another_text() {
         ("{\"tokens\":[\"a\", \"b\"]}", "tokens=#"),
         ("token=a&x=1", "x=1&callback=https://b.test/?token=#"),
     ] {
-        let stored = spec(json!({"http": {"method": "POST", "body": stored}}));
-        let given = given.replace('#', MARKER);
-        let given = spec(json!({"http": {"method": "POST", "body": given}}));
-        assert!(restore(given.clone(), Some(&stored)).is_err(), "{given:?}");
+        let stored = spec_with(json!({"http": {"method": "POST", "body": stored}}));
+        let edited = edited.replace('#', MARKER);
+        let edited = spec_with(json!({"http": {"method": "POST", "body": edited}}));
+        assert!(restore(edited.clone(), Some(&stored)).is_err(), "{edited:?}");
     }
 
-    let stored = spec(json!({"target": "https://a.test/x?token=a"}));
+    let stored = spec_with(json!({"target": "https://a.test/x?token=a"}));
     let url = format!("https://a.test/out?to=https://b.test/?token={MARKER}");
-    assert!(restore(spec(json!({"target": url})), Some(&stored)).is_err());
+    assert!(restore(spec_with(json!({"target": url})), Some(&stored)).is_err());
 
     let login =
         json!([{"expect": "login:"}, {"send": "me\r\n"}, {"expect": "word:"}, {"send": "a\r\n"}]);
-    let stored = spec(json!({"kind": "tcp", "target": "a.test:23", "tcp": {"steps": login}}));
-    let shown = json!([{"send": format!("{MARKER}\r\n")}, {"send": format!("{MARKER}\r\n")}]);
-    let given = spec(json!({"kind": "tcp", "target": "a.test:23", "tcp": {"steps": shown}}));
-    assert!(restore(given, Some(&stored)).is_err());
+    let stored = spec_with(json!({"kind": "tcp", "target": "a.test:23", "tcp": {"steps": login}}));
+    let redacted_steps = json!([{"send": format!("{MARKER}\r\n")}, {"send": format!("{MARKER}\r\n")}]);
+    let edited = spec_with(json!({"kind": "tcp", "target": "a.test:23", "tcp": {"steps": redacted_steps}}));
+    assert!(restore(edited, Some(&stored)).is_err());
 }
 
 #[test]
-fn a_dialogue_keeps_its_secret_behind_tls() {
-    let tcp = |steps: Value, tls: bool| {
+fn dialogue_secret_not_restored_after_tls_downgrade() {
+    let tcp_spec = |steps: Value, tls: bool| {
         let tcp = json!({"steps": steps, "tls": tls});
-        spec(json!({"kind": "tcp", "target": "a.test:25", "tcp": tcp}))
+        spec_with(json!({"kind": "tcp", "target": "a.test:25", "tcp": tcp}))
     };
     let login = json!({"send": "PASS s3cret\r\n"});
-    let stored = tcp(json!([{"expect": "220"}, "starttls", login]), false);
-    let clear = tcp(json!([{"expect": "220"}, login]), false);
-    assert!(restore(redact(&clear), Some(&stored)).is_err());
-    let later = tcp(json!([login, "starttls"]), false);
-    assert!(restore(redact(&later), Some(&stored)).is_err());
+    let stored = tcp_spec(json!([{"expect": "220"}, "starttls", login]), false);
+    let plaintext = tcp_spec(json!([{"expect": "220"}, login]), false);
+    assert!(restore(redact(&plaintext), Some(&stored)).is_err());
+    let late_starttls = tcp_spec(json!([login, "starttls"]), false);
+    assert!(restore(redact(&late_starttls), Some(&stored)).is_err());
 
-    let tls = tcp(json!([login]), true);
-    assert!(restore(redact(&clear), Some(&tls)).is_err());
-    let another = tcp(json!([{"expect": "2.."}, "starttls", login, {"expect": "ok"}]), false);
-    assert_eq!(restore(redact(&another), Some(&stored)), Ok(another));
+    let implicit_tls = tcp_spec(json!([login]), true);
+    assert!(restore(redact(&plaintext), Some(&implicit_tls)).is_err());
+    let edited_expectations = tcp_spec(json!([{"expect": "2.."}, "starttls", login, {"expect": "ok"}]), false);
+    assert_eq!(restore(redact(&edited_expectations), Some(&stored)), Ok(edited_expectations));
 }
 
 proptest! {
     /// For any surrounding text, the secret is redacted and the body is restored exactly.
     #[test]
-    fn any_body_comes_back(
+    fn arbitrary_body_round_trips(
         before in "[a-z\u{fc}{}\\[\\]\"'<>=:&,;|$@%\\\\ \n/]{0,20}",
         after in "[a-z\u{fc}{}\\[\\]\"'<>=:&,;|$@%\\\\ \n/]{0,20}",
     ) {
         let body = format!("{before}\npassword=S3CRET&{after}");
-        let full = spec(json!({"http": {"method": "POST", "body": body}}));
-        let shown = redact(&full);
-        prop_assert!(!shown.http.body.as_deref().unwrap_or_default().contains("S3CRET"));
-        prop_assert_eq!(restore(shown, Some(&full)), Ok(full));
+        let stored = spec_with(json!({"http": {"method": "POST", "body": body}}));
+        let redacted_spec = redact(&stored);
+        prop_assert!(!redacted_spec.http.body.as_deref().unwrap_or_default().contains("S3CRET"));
+        prop_assert_eq!(restore(redacted_spec, Some(&stored)), Ok(stored));
     }
 }
 
 #[test]
-fn key_beside_a_placeholder_is_hidden_and_kept() {
+fn key_next_to_placeholder_is_redacted_and_restored() {
     let headers = json!({"authorization": "Key s3cret:{{a}}", "x-token": "Bearer {{a}}"});
     let steps = json!([{"name": "a", "path": "/", "headers": headers}]);
-    let stored = spec(json!({"kind": "flow", "flow": {"steps": steps}}));
-    let shown = redact(&stored);
-    let headers = &shown.flow.steps[0].headers;
+    let stored = spec_with(json!({"kind": "flow", "flow": {"steps": steps}}));
+    let redacted_spec = redact(&stored);
+    let headers = &redacted_spec.flow.steps[0].headers;
     assert_eq!((&*headers["authorization"], &*headers["x-token"]), (MARKER, "Bearer {{a}}"));
-    assert_eq!(restore(shown, Some(&stored)), Ok(stored));
+    assert_eq!(restore(redacted_spec, Some(&stored)), Ok(stored));
 }
 
-fn flow_with(authorization: &str) -> MonitorSpec {
+fn flow_with_authorization(authorization: &str) -> MonitorSpec {
     let steps = json!([{"name": "a", "path": "/", "headers": {"authorization": authorization}}]);
-    spec(json!({"kind": "flow", "flow": {"steps": steps}}))
+    spec_with(json!({"kind": "flow", "flow": {"steps": steps}}))
 }
 
 #[test]
-fn named_placeholder_stays_readable() {
+fn placeholder_parameter_is_not_redacted() {
     for value in ["Token token=\"{{a}}\"", "Token token={{a}}"] {
-        assert_eq!(redact(&flow_with(value)), flow_with(value));
+        assert_eq!(redact(&flow_with_authorization(value)), flow_with_authorization(value));
     }
 }
 
 #[test]
-fn header_in_the_form_of_an_older_export_keeps_its_key() {
-    let stored = flow_with("Bearer SEC123456{{a}}");
-    assert_eq!(restore(flow_with("Bearer __redacted__{{a}}"), Some(&stored)), Ok(stored));
+fn legacy_redacted_header_is_restored() {
+    let stored = flow_with_authorization("Bearer SEC123456{{a}}");
+    assert_eq!(restore(flow_with_authorization("Bearer __redacted__{{a}}"), Some(&stored)), Ok(stored));
 }
 
 #[test]
-fn graphql_variables_hide_and_keep_their_secrets() {
+fn graphql_variables_are_redacted_and_restored() {
     let variables =
         json!({ "id": "7", "input": [{ "password": "s3cret" }], "key": "{{secret.A}}" });
-    let whole =
-        spec(json!({ "http": { "graphql": { "query": "{ a }", "variables": variables } } }));
-    let shown = redact(&whole);
+    let stored =
+        spec_with(json!({ "http": { "graphql": { "query": "{ a }", "variables": variables } } }));
+    let redacted_spec = redact(&stored);
     let expected = json!({ "id": "7", "input": [{ "password": MARKER }], "key": "{{secret.A}}" });
-    assert_eq!(json!(shown)["http"]["graphql"]["variables"], expected);
-    assert_eq!(named::monitor_names(&whole).len(), 1);
-    assert_eq!(restore(shown, Some(&whole)), Ok(whole));
+    assert_eq!(json!(redacted_spec)["http"]["graphql"]["variables"], expected);
+    assert_eq!(named::monitor_references(&stored).len(), 1);
+    assert_eq!(restore(redacted_spec, Some(&stored)), Ok(stored));
 }

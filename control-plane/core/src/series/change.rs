@@ -5,23 +5,23 @@ use crate::time::Micros;
 
 /// Microseconds added to both sides of the ratio, so that a change from 1 ms to 3 ms isn't a large
 /// slowdown.
-const NOISE_US: f64 = 5_000.0;
+const NOISE_FLOOR_US: f64 = 5_000.0;
 
 /// Returns, for each time step, the highest ratio of any region's response time to that region's
 /// lower quartile.
 ///
 /// Unlike the median, the quartile stays low even if a slowdown lasts for half of the period.
-pub fn greatest_change(regions: &[Vec<Option<Micros>>]) -> Vec<Option<f64>> {
-    let mut changes: Vec<Option<f64>> = vec![None; regions.first().map_or(0, Vec::len)];
+pub fn max_slowdown_ratios(regions: &[Vec<Option<Micros>>]) -> Vec<Option<f64>> {
+    let mut ratios: Vec<Option<f64>> = vec![None; regions.first().map_or(0, Vec::len)];
     for durations in regions {
-        let mut known: Vec<Micros> = durations.iter().flatten().copied().collect();
-        known.sort_unstable();
-        let Some(&usual) = known.get(known.len() / 4) else { continue };
-        for (change, duration) in changes.iter_mut().zip(durations) {
+        let mut sorted: Vec<Micros> = durations.iter().flatten().copied().collect();
+        sorted.sort_unstable();
+        let Some(&baseline) = sorted.get(sorted.len() / 4) else { continue };
+        for (max_ratio, duration) in ratios.iter_mut().zip(durations) {
             let Some(us) = *duration else { continue };
-            let ratio = (us.as_micros() as f64 + NOISE_US) / (usual.as_micros() as f64 + NOISE_US);
-            *change = Some(((ratio * 100.0).round() / 100.0).max(change.unwrap_or(0.0)));
+            let ratio = (us.as_micros() as f64 + NOISE_FLOOR_US) / (baseline.as_micros() as f64 + NOISE_FLOOR_US);
+            *max_ratio = Some(((ratio * 100.0).round() / 100.0).max(max_ratio.unwrap_or(0.0)));
         }
     }
-    changes
+    ratios
 }

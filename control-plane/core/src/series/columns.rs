@@ -4,15 +4,15 @@ use pco::ChunkConfig;
 use pco::standalone::{simple_compress, simple_decompress};
 
 /// Maximum number of checks in a day, allowing for one per second plus confirmation checks.
-const ROWS: usize = 200_000;
+const MAX_ROWS: usize = 200_000;
 
 /// Error returned when a packed day can't be decoded.
 #[derive(Debug, thiserror::Error)]
 #[error("a packed day cannot be read: {0}")]
-pub struct Unreadable(pub(super) String);
+pub struct UnpackError(pub(super) String);
 
-impl Unreadable {
-    pub(super) fn because(error: impl ToString) -> Self {
+impl UnpackError {
+    pub(super) fn new(error: impl ToString) -> Self {
         Self(error.to_string())
     }
 }
@@ -34,46 +34,46 @@ pub(super) struct Column {
 }
 
 impl Column {
-    pub(super) fn pack(numbers: &[i64]) -> Self {
-        let first = numbers.first().copied().unwrap_or(0);
-        let step = numbers.get(1).map_or(0, |second| second.wrapping_sub(first));
-        if numbers.windows(2).all(|pair| pair[1].wrapping_sub(pair[0]) == step) {
+    pub(super) fn pack(values: &[i64]) -> Self {
+        let first = values.first().copied().unwrap_or(0);
+        let step = values.get(1).map_or(0, |second| second.wrapping_sub(first));
+        if values.windows(2).all(|pair| pair[1].wrapping_sub(pair[0]) == step) {
             return Self { first, step, ..Self::default() };
         }
 
         // Compression only fails for an invalid configuration, so the errors below are ignored.
         let config = ChunkConfig::default();
-        let narrow: Result<Vec<i32>, _> = numbers.iter().map(|one| i32::try_from(*one)).collect();
+        let narrow: Result<Vec<i32>, _> = values.iter().map(|value| i32::try_from(*value)).collect();
         match narrow {
-            Ok(numbers) => Self {
-                narrow: simple_compress(&numbers, &config).unwrap_or_default(),
+            Ok(values) => Self {
+                narrow: simple_compress(&values, &config).unwrap_or_default(),
                 ..Self::default()
             },
             Err(_) => Self {
-                wide: simple_compress(numbers, &config).unwrap_or_default(),
+                wide: simple_compress(values, &config).unwrap_or_default(),
                 ..Self::default()
             },
         }
     }
 
-    pub(super) fn unpack(&self, rows: usize) -> Result<Vec<i64>, Unreadable> {
-        if rows > ROWS {
-            return Err(Unreadable(format!("it says that it has {rows} checks")));
+    pub(super) fn unpack(&self, rows: usize) -> Result<Vec<i64>, UnpackError> {
+        if rows > MAX_ROWS {
+            return Err(UnpackError(format!("it says that it has {rows} checks")));
         }
 
-        let numbers = if !self.wide.is_empty() {
-            simple_decompress::<i64>(&self.wide).map_err(Unreadable::because)?
+        let values = if !self.wide.is_empty() {
+            simple_decompress::<i64>(&self.wide).map_err(UnpackError::new)?
         } else if !self.narrow.is_empty() {
-            let narrow = simple_decompress::<i32>(&self.narrow).map_err(Unreadable::because)?;
+            let narrow = simple_decompress::<i32>(&self.narrow).map_err(UnpackError::new)?;
             narrow.into_iter().map(i64::from).collect()
         } else {
-            let at = |place: usize| self.step.wrapping_mul(place as i64).wrapping_add(self.first);
-            (0..rows).map(at).collect()
+            let value_at = |index: usize| self.step.wrapping_mul(index as i64).wrapping_add(self.first);
+            (0..rows).map(value_at).collect()
         };
 
-        match numbers.len() == rows {
-            true => Ok(numbers),
-            false => Err(Unreadable(format!("a column has {} of {rows} numbers", numbers.len()))),
+        match values.len() == rows {
+            true => Ok(values),
+            false => Err(UnpackError(format!("a column has {} of {rows} numbers", values.len()))),
         }
     }
 }
@@ -85,28 +85,28 @@ mod tests {
     use prost::Message;
 
     #[test]
-    fn what_grows_evenly_takes_a_few_bytes() {
-        let due: Vec<i64> =
+    fn arithmetic_sequence_packs_into_few_bytes() {
+        let due_times: Vec<i64> =
             (0..2_880).map(|slot| 1_700_000_000_000_000 + slot * 30_000_000).collect();
-        assert!(Column::pack(&due).encoded_len() < 20);
+        assert!(Column::pack(&due_times).encoded_len() < 20);
     }
 
     proptest! {
         #[test]
-        fn numbers_come_back(numbers in proptest::collection::vec(any::<i64>(), 0..300)) {
+        fn pack_unpack_round_trips(numbers in proptest::collection::vec(any::<i64>(), 0..300)) {
             let column = Column::pack(&numbers);
             prop_assert_eq!(column.unpack(numbers.len()).expect("readable"), numbers);
         }
 
         #[test]
-        fn damaged_bytes_are_no_panic(
+        fn corrupt_column_does_not_panic(
             numbers in proptest::collection::vec(0i64..500, 2..300),
-            place: proptest::sample::Index, byte: u8,
+            position: proptest::sample::Index, byte: u8,
         ) {
             let mut column = Column::pack(&numbers);
             if !column.narrow.is_empty() {
-                let place = place.index(column.narrow.len());
-                column.narrow[place] = byte;
+                let index = position.index(column.narrow.len());
+                column.narrow[index] = byte;
             }
             // Decoding may succeed or fail, but must not panic.
             drop(column.unpack(numbers.len()));

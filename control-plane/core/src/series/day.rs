@@ -1,9 +1,9 @@
 //! Packed storage for all checks in a series that were due on one UTC day.
 
-use super::columns::{Column, Unreadable};
-use super::facts::{Fact, Facts};
-use super::{Step, StoredCheck};
-use crate::history::Through;
+use super::columns::{Column, UnpackError};
+use super::facts::{CheckAttributes, AttributeTable};
+use super::{DurationBucket, StoredCheck};
+use crate::history::BatchWatermark;
 use crate::ids::MonitorId;
 use crate::results::NewResult;
 use crate::time::{Micros, TimeDelta, Timestamp, TimestampMicros};
@@ -12,44 +12,44 @@ use prost::Message;
 
 /// Number of checks after a failure that keep their exact arrival time, because they may resolve an
 /// incident.
-const EXACT_AFTER_FAILURE: usize = 16;
+const EXACT_CHECKS_AFTER_FAILURE: usize = 16;
 /// Resolution of rounded arrival times, in milliseconds.
-const ARRIVAL_MS: i64 = 100;
+const ARRIVAL_RESOLUTION_MS: i64 = 100;
 /// Resolution of an agent's rounded reporting lag, in milliseconds.
-const BEHIND_MS: i64 = 1_000;
+const LAG_RESOLUTION_MS: i64 = 1_000;
 /// Maximum time by which an agent can appear to be ahead of the control plane, in milliseconds.
-const AHEAD_MS: i64 = 10_000;
-const COLUMNS: usize = 17;
+const MAX_CLOCK_LEAD_MS: i64 = 10_000;
+const COLUMN_COUNT: usize = 17;
 
 /// One UTC day of checks for a monitor in one region.
 #[derive(Debug, Clone, Default)]
-pub struct Day {
-    facts: Facts,
+pub struct DaySegment {
+    attributes: AttributeTable,
     checks: Vec<PackedCheck>,
 }
 
 /// The compact form of a check within a [`DaySegment`].
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub struct PackedCheck {
-    pub due_us: TimestampMicros,
+    pub due: TimestampMicros,
     pub revision: i64,
-    pub burst_index: i64,
+    pub confirmation_index: i64,
     pub slot: i64,
     /// Time between the check's due time and its start.
-    pub late_ms: TimeDelta,
-    pub total: Step,
+    pub start_delay: TimeDelta,
+    pub total: DurationBucket,
     /// Duration of each phase, in the field order of `Phases`.
-    pub phases: [Step; 5],
+    pub phases: [DurationBucket; 5],
     pub body_bytes: i64,
     /// Time between the check's due time and its result being stored.
-    arrived_ms: TimeDelta,
+    arrival_delay: TimeDelta,
     /// The agent's reporting lag, as encoded by [`encode_lag`].
-    behind: i64,
-    fact: u32,
+    encoded_lag: i64,
+    attributes_index: u32,
 }
 
 #[derive(Clone, PartialEq, Message)]
-pub(super) struct Packed {
+pub(super) struct PackedSegment {
     #[prost(uint32, tag = "1")]
     pub(super) rows: u32,
     #[prost(message, repeated, tag = "2")]
@@ -59,23 +59,23 @@ pub(super) struct Packed {
 }
 
 impl PackedCheck {
-    fn key(&self) -> (TimestampMicros, i64, i64) {
-        (self.due_us, self.revision, self.burst_index)
+    fn sort_key(&self) -> (TimestampMicros, i64, i64) {
+        (self.due, self.revision, self.confirmation_index)
     }
 
     fn received_at(&self) -> Timestamp {
-        self.due_us.floor_millis() + self.arrived_ms
+        self.due.floor_millis() + self.arrival_delay
     }
 
-    /// Returns the check's [`duration_us`](crate::latency::duration_us). The value is rounded
+    /// Returns the check's [`duration`](crate::latency::duration). The value is rounded
     /// twice, so it is accurate to within 2%.
-    pub fn duration(&self) -> Step {
-        if self.phases == [Step::NONE; 5] { self.total } else { self.expected() }
+    pub fn duration(&self) -> DurationBucket {
+        if self.phases == [DurationBucket::NONE; 5] { self.total } else { self.phase_sum() }
     }
 
     /// Returns the sum of the phase durations.
-    fn expected(&self) -> Step {
-        Step::of(Some(self.phases.iter().filter_map(|phase| phase.us()).sum()))
+    fn phase_sum(&self) -> DurationBucket {
+        DurationBucket::from_micros(Some(self.phases.iter().filter_map(|phase| phase.as_micros()).sum()))
     }
 }
 
@@ -83,62 +83,62 @@ impl PackedCheck {
 ///
 /// 0 means that the agent didn't report its progress, and 1 that the information was deleted. Any
 /// other value is 2 + [`MAX_CLOCK_LEAD_MS`] + the lag in milliseconds.
-fn behind(received_at: Timestamp, through: Through) -> i64 {
+fn encode_lag(received_at: Timestamp, through: BatchWatermark) -> i64 {
     match through {
-        Through::Unsaid => 0,
-        Through::Forgotten => 1,
-        Through::Said(through) => 2 + ((received_at - through).as_millis() + AHEAD_MS).max(0),
+        BatchWatermark::Absent => 0,
+        BatchWatermark::Pruned => 1,
+        BatchWatermark::Reported(through) => 2 + ((received_at - through).as_millis() + MAX_CLOCK_LEAD_MS).max(0),
     }
 }
 
-impl Day {
+impl DaySegment {
     /// Adds checks to the segment. If a key is duplicated, the existing check is kept.
     pub fn add(&mut self, checks: impl IntoIterator<Item = StoredCheck>) {
         for check in checks {
-            let StoredCheck { agent_id, received_at, through, row } = check;
+            let StoredCheck { agent_id, received_at, complete_through, row } = check;
             self.checks.push(PackedCheck {
-                due_us: row.due_us,
+                due: row.due,
                 revision: row.revision,
-                burst_index: row.burst_index,
+                confirmation_index: row.confirmation_index,
                 slot: row.slot,
-                late_ms: (row.started_us - row.due_us).floor_millis(),
-                total: Step::of(Some(row.ended_us - row.started_us)),
-                phases: row.phases_us().map(Step::of),
+                start_delay: (row.started - row.due).floor_millis(),
+                total: DurationBucket::from_micros(Some(row.ended - row.started)),
+                phases: row.phases_us().map(DurationBucket::from_micros),
                 body_bytes: row.body_bytes,
-                arrived_ms: received_at - row.due_us.floor_millis(),
-                behind: behind(received_at, through),
-                fact: self.facts.place(Fact::of(agent_id, row)),
+                arrival_delay: received_at - row.due.floor_millis(),
+                encoded_lag: encode_lag(received_at, complete_through),
+                attributes_index: self.attributes.intern(CheckAttributes::from_result(agent_id, row)),
             });
         }
 
         // The sort is stable, so deduplication keeps the check that was added first.
-        self.checks.sort_by_key(PackedCheck::key);
-        self.checks.dedup_by_key(|check| check.key());
-        self.thin_out();
+        self.checks.sort_by_key(PackedCheck::sort_key);
+        self.checks.dedup_by_key(|check| check.sort_key());
+        self.drop_repeated_responses();
     }
 
     /// Drops the response data from each check that has the same result as both of its neighbours.
-    fn thin_out(&mut self) {
-        for place in 1..self.checks.len().saturating_sub(1) {
-            let [before, at, after] =
-                [place - 1, place, place + 1].map(|place| self.facts.get(self.checks[place].fact));
-            if let Some(bare) = at.without_answer()
-                && at.says_the_same(before)
-                && at.says_the_same(after)
+    fn drop_repeated_responses(&mut self) {
+        for index in 1..self.checks.len().saturating_sub(1) {
+            let [previous, current, next] =
+                [index - 1, index, index + 1].map(|i| self.attributes.get(self.checks[i].attributes_index));
+            if let Some(stripped) = current.without_response()
+                && current.has_same_result(previous)
+                && current.has_same_result(next)
             {
-                self.checks[place].fact = self.facts.place(bare);
+                self.checks[index].attributes_index = self.attributes.intern(stripped);
             }
         }
     }
 
     /// Replaces each message and body sample for which the callback returns a new value. Returns
     /// `true` if anything was replaced.
-    pub fn change_texts(
+    pub fn rewrite_text_fields(
         &mut self,
-        message: impl Fn(&str) -> Option<String>,
-        sample: impl Fn(&[u8]) -> Option<Vec<u8>>,
+        rewrite_message: impl Fn(&str) -> Option<String>,
+        rewrite_sample: impl Fn(&[u8]) -> Option<Vec<u8>>,
     ) -> bool {
-        self.facts.change_texts(message, sample)
+        self.attributes.rewrite_text_fields(rewrite_message, rewrite_sample)
     }
 
     /// Returns all checks, sorted by due time.
@@ -148,167 +148,167 @@ impl Day {
 
     /// Returns the numeric protobuf `Outcome` of a check in this segment.
     pub fn outcome(&self, check: &PackedCheck) -> i64 {
-        self.facts.get(check.fact).outcome
+        self.attributes.get(check.attributes_index).outcome
     }
 
     /// Expands a check in this segment into a full [`StoredCheck`].
-    pub fn stored(&self, check: &PackedCheck, monitor_id: MonitorId) -> StoredCheck {
-        let fact = self.facts.get(check.fact);
-        let started_us = check.due_us + check.late_ms.to_micros();
-        let [resolve_us, connect_us, tls_us, processing_us, transfer_us] =
-            check.phases.map(Step::us);
+    pub fn expand_check(&self, check: &PackedCheck, monitor_id: MonitorId) -> StoredCheck {
+        let attributes = self.attributes.get(check.attributes_index);
+        let started = check.due + check.start_delay.to_micros();
+        let [resolve, connect, tls, processing, transfer] =
+            check.phases.map(DurationBucket::as_micros);
         let received_at = check.received_at();
 
         StoredCheck {
-            agent_id: fact.agent_id.clone(),
+            agent_id: attributes.agent_id.clone(),
             received_at,
-            through: match check.behind {
-                0 => Through::Unsaid,
-                1 => Through::Forgotten,
-                behind => {
-                    Through::Said(received_at - TimeDelta::from_millis(behind - 2 - AHEAD_MS))
+            complete_through: match check.encoded_lag {
+                0 => BatchWatermark::Absent,
+                1 => BatchWatermark::Pruned,
+                lag => {
+                    BatchWatermark::Reported(received_at - TimeDelta::from_millis(lag - 2 - MAX_CLOCK_LEAD_MS))
                 }
             },
             row: NewResult {
                 monitor_id,
                 revision: check.revision,
                 slot: check.slot,
-                burst_index: check.burst_index,
-                due_us: check.due_us,
-                started_us,
-                ended_us: started_us + check.total.us().unwrap_or(Micros::ZERO),
-                resolve_us,
-                connect_us,
-                tls_us,
-                processing_us,
-                transfer_us,
+                confirmation_index: check.confirmation_index,
+                due: check.due,
+                started,
+                ended: started + check.total.as_micros().unwrap_or(Micros::ZERO),
+                resolve,
+                connect,
+                tls,
+                processing,
+                transfer,
                 body_bytes: check.body_bytes,
-                ..fact.row()
+                ..attributes.to_result()
             },
         }
     }
 
     /// Encodes the segment for storage.
     pub fn pack(&self) -> Vec<u8> {
-        let mut columns: [Vec<i64>; COLUMNS] = Default::default();
-        let (mut places, mut used) = (vec![None; self.facts.len()], Vec::new());
-        let mut since_failure = EXACT_AFTER_FAILURE;
+        let mut columns: [Vec<i64>; COLUMN_COUNT] = Default::default();
+        let (mut new_indices, mut used_indices) = (vec![None; self.attributes.len()], Vec::new());
+        let mut checks_since_failure = EXACT_CHECKS_AFTER_FAILURE;
 
         for check in &self.checks {
-            let is_plain =
-                self.outcome(check) == i64::from(Outcome::Ok as i32) && check.burst_index == 0;
-            since_failure = if is_plain { since_failure + 1 } else { 0 };
-            let is_exact = since_failure <= EXACT_AFTER_FAILURE;
-            let fact = *places[check.fact as usize].get_or_insert_with(|| {
-                used.push(check.fact);
-                used.len() as i64 - 1
+            let is_routine =
+                self.outcome(check) == i64::from(Outcome::Ok as i32) && check.confirmation_index == 0;
+            checks_since_failure = if is_routine { checks_since_failure + 1 } else { 0 };
+            let is_exact = checks_since_failure <= EXACT_CHECKS_AFTER_FAILURE;
+            let attributes_index = *new_indices[check.attributes_index as usize].get_or_insert_with(|| {
+                used_indices.push(check.attributes_index);
+                used_indices.len() as i64 - 1
             });
-            let row = numbers(check, is_exact, fact);
-            columns.iter_mut().zip(row).for_each(|(column, number)| column.push(number));
+            let row = encode_row(check, is_exact, attributes_index);
+            columns.iter_mut().zip(row).for_each(|(column, value)| column.push(value));
         }
 
-        let packed = Packed {
+        let packed = PackedSegment {
             rows: self.checks.len() as u32,
             columns: columns.iter().map(|column| Column::pack(column)).collect(),
-            facts: self.facts.pack(&used),
+            facts: self.attributes.pack(&used_indices),
         };
         packed.encode_to_vec()
     }
 
     /// Decodes a segment encoded by [`Self::pack`].
-    pub fn unpack(body: &[u8]) -> Result<Self, Unreadable> {
-        let packed = Packed::decode(body).map_err(Unreadable::because)?;
-        let (rows, facts) = (packed.rows as usize, Facts::unpack(&packed.facts)?);
+    pub fn unpack(body: &[u8]) -> Result<Self, UnpackError> {
+        let packed = PackedSegment::decode(body).map_err(UnpackError::new)?;
+        let (rows, attributes) = (packed.rows as usize, AttributeTable::unpack(&packed.facts)?);
         let columns: Result<Vec<_>, _> =
             packed.columns.iter().map(|column| column.unpack(rows)).collect();
         let columns = columns?;
-        if columns.len() < COLUMNS {
-            return Err(Unreadable(format!("it has {} columns", columns.len())));
+        if columns.len() < COLUMN_COUNT {
+            return Err(UnpackError(format!("it has {} columns", columns.len())));
         }
 
-        let checks = (0..rows).map(|row| check(std::array::from_fn(|column| columns[column][row])));
+        let checks = (0..rows).map(|row| decode_row(std::array::from_fn(|column| columns[column][row])));
         let checks: Vec<_> = checks.collect();
-        match checks.iter().all(|check| (check.fact as usize) < facts.len()) {
-            true => Ok(Self { facts, checks }),
-            false => Err(Unreadable("a check has no facts".to_owned())),
+        match checks.iter().all(|check| (check.attributes_index as usize) < attributes.len()) {
+            true => Ok(Self { attributes, checks }),
+            false => Err(UnpackError("a check has no facts".to_owned())),
         }
     }
 }
 
 /// Converts a check to one value per column. The layout must match [`decode_row`] and `timings.rs`.
-fn numbers(check: &PackedCheck, is_exact: bool, fact: i64) -> [i64; COLUMNS] {
-    let arrived = check.arrived_ms.as_millis().div_euclid(ARRIVAL_MS);
-    let mut arrived_rest = check.arrived_ms.as_millis().rem_euclid(ARRIVAL_MS);
-    let (mut behind, mut behind_rest) = match check.behind {
-        word @ ..2 => (word, 0),
-        ms => (2 + (ms - 2) / BEHIND_MS, (ms - 2) % BEHIND_MS),
+fn encode_row(check: &PackedCheck, is_exact: bool, attributes_index: i64) -> [i64; COLUMN_COUNT] {
+    let arrival = check.arrival_delay.as_millis().div_euclid(ARRIVAL_RESOLUTION_MS);
+    let mut arrival_remainder = check.arrival_delay.as_millis().rem_euclid(ARRIVAL_RESOLUTION_MS);
+    let (mut lag, mut lag_remainder) = match check.encoded_lag {
+        sentinel @ ..2 => (sentinel, 0),
+        ms => (2 + (ms - 2) / LAG_RESOLUTION_MS, (ms - 2) % LAG_RESOLUTION_MS),
     };
     if !is_exact {
         // Round the arrival time down and the agent's lag up, so that a check never appears to have
         // arrived later than it did.
-        behind += i64::from(behind_rest > 0);
-        (arrived_rest, behind_rest) = (0, 0);
+        lag += i64::from(lag_remainder > 0);
+        (arrival_remainder, lag_remainder) = (0, 0);
     }
 
-    let total = i64::from(check.total.0) - i64::from(check.expected().0);
+    let total_delta = i64::from(check.total.0) - i64::from(check.phase_sum().0);
     let [resolve, connect, tls, processing, transfer] =
         check.phases.map(|phase| i64::from(phase.0));
     [
-        check.due_us.as_micros(),
+        check.due.as_micros(),
         check.revision,
-        check.burst_index,
+        check.confirmation_index,
         check.slot,
-        check.late_ms.as_millis(),
-        total,
+        check.start_delay.as_millis(),
+        total_delta,
         resolve,
         connect,
         tls,
         processing,
         transfer,
         check.body_bytes,
-        arrived,
-        arrived_rest,
-        behind,
-        behind_rest,
-        fact,
+        arrival,
+        arrival_remainder,
+        lag,
+        lag_remainder,
+        attributes_index,
     ]
 }
 
-fn check(numbers: [i64; COLUMNS]) -> PackedCheck {
+fn decode_row(values: [i64; COLUMN_COUNT]) -> PackedCheck {
     let [
         due_us,
         revision,
-        burst_index,
+        confirmation_index,
         slot,
-        late_ms,
-        total,
+        start_delay_ms,
+        total_delta,
         resolve,
         connect,
         tls,
         processing,
         transfer,
         body_bytes,
-        arrived,
-        arrived_rest,
-        behind,
-        behind_rest,
-        fact,
-    ] = numbers;
+        arrival,
+        arrival_remainder,
+        lag,
+        lag_remainder,
+        attributes_index,
+    ] = values;
 
-    let step = |number: i64| Step(u16::try_from(number).unwrap_or(0));
+    let to_bucket = |value: i64| DurationBucket(u16::try_from(value).unwrap_or(0));
     let mut check = PackedCheck {
-        due_us: TimestampMicros::from_micros(due_us),
+        due: TimestampMicros::from_micros(due_us),
         revision,
-        burst_index,
+        confirmation_index,
         slot,
-        late_ms: TimeDelta::from_millis(late_ms),
-        total: Step::NONE,
-        phases: [resolve, connect, tls, processing, transfer].map(step),
+        start_delay: TimeDelta::from_millis(start_delay_ms),
+        total: DurationBucket::NONE,
+        phases: [resolve, connect, tls, processing, transfer].map(to_bucket),
         body_bytes,
-        arrived_ms: TimeDelta::from_millis(arrived * ARRIVAL_MS + arrived_rest),
-        behind: if behind < 2 { behind } else { 2 + (behind - 2) * BEHIND_MS + behind_rest },
-        fact: u32::try_from(fact).unwrap_or(u32::MAX),
+        arrival_delay: TimeDelta::from_millis(arrival * ARRIVAL_RESOLUTION_MS + arrival_remainder),
+        encoded_lag: if lag < 2 { lag } else { 2 + (lag - 2) * LAG_RESOLUTION_MS + lag_remainder },
+        attributes_index: u32::try_from(attributes_index).unwrap_or(u32::MAX),
     };
-    check.total = step(total + i64::from(check.expected().0));
+    check.total = to_bucket(total_delta + i64::from(check.phase_sum().0));
     check
 }

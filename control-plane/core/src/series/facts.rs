@@ -1,6 +1,6 @@
 //! Deduplicates the attributes that many of a day's checks have in common.
 
-use super::columns::Unreadable;
+use super::columns::UnpackError;
 use crate::ids::ConfirmationId;
 use crate::results::NewResult;
 use flate2::Compression;
@@ -12,11 +12,11 @@ use std::collections::BTreeMap;
 use std::io::{Read, Write};
 
 /// Maximum decompressed size of a day's attributes. Each check contributes at most 18 KB.
-const BYTES: u64 = 256 * 1024 * 1024;
+const MAX_DECOMPRESSED_BYTES: u64 = 256 * 1024 * 1024;
 
 /// The fields of a check other than its times, body size and sequence numbers.
 #[derive(Clone, PartialEq, Eq, PartialOrd, Ord, Message)]
-pub(super) struct Fact {
+pub(super) struct CheckAttributes {
     #[prost(int64, tag = "1")]
     pub(super) outcome: i64,
     #[prost(string, optional, tag = "2")]
@@ -42,9 +42,9 @@ pub(super) struct Fact {
     pub(super) agent_id: String,
 }
 
-impl Fact {
-    pub(super) fn of(agent_id: String, row: NewResult) -> Self {
-        let confirmation = (!row.burst_id.is_nil()).then(|| row.burst_id.as_bytes().to_vec());
+impl CheckAttributes {
+    pub(super) fn from_result(agent_id: String, row: NewResult) -> Self {
+        let confirmation = (!row.confirmation_id.is_nil()).then(|| row.confirmation_id.as_bytes().to_vec());
         Self {
             outcome: row.outcome,
             reason: row.reason,
@@ -61,7 +61,7 @@ impl Fact {
     }
 
     /// Returns a result with these attributes, and default values in the other fields.
-    pub(super) fn row(&self) -> NewResult {
+    pub(super) fn to_result(&self) -> NewResult {
         NewResult {
             outcome: self.outcome,
             reason: self.reason.clone(),
@@ -72,28 +72,28 @@ impl Fact {
             sample: self.sample.clone(),
             redirects: self.redirects,
             details: self.details.clone(),
-            burst_id: ConfirmationId::from_slice(&self.burst_id).unwrap_or_default(),
+            confirmation_id: ConfirmationId::from_slice(&self.burst_id).unwrap_or_default(),
             ..NewResult::default()
         }
     }
 
     /// Returns a copy without the response headers and body sample, or `None` if there is nothing
     /// to remove.
-    pub(super) fn without_answer(&self) -> Option<Self> {
-        let failed = self.details.as_deref().filter(|_| self.reason.is_some());
-        let decoded = failed.and_then(|bytes| wire::Details::decode(bytes).ok());
-        let bare = decoded.filter(|details| !details.headers.is_empty()).map(|mut details| {
+    pub(super) fn without_response(&self) -> Option<Self> {
+        let failure_details = self.details.as_deref().filter(|_| self.reason.is_some());
+        let decoded = failure_details.and_then(|bytes| wire::Details::decode(bytes).ok());
+        let stripped_details = decoded.filter(|details| !details.headers.is_empty()).map(|mut details| {
             details.headers.clear();
             details.encode_to_vec()
         });
-        (self.sample.is_some() || bare.is_some()).then(|| {
-            let details = bare.or_else(|| self.details.clone());
+        (self.sample.is_some() || stripped_details.is_some()).then(|| {
+            let details = stripped_details.or_else(|| self.details.clone());
             Self { sample: None, details, ..self.clone() }
         })
     }
 
     /// Returns `true` if both checks have the same outcome, reason and message.
-    pub(super) fn says_the_same(&self, other: &Self) -> bool {
+    pub(super) fn has_same_result(&self, other: &Self) -> bool {
         (self.outcome, &self.reason, &self.message)
             == (other.outcome, &other.reason, &other.message)
     }
@@ -101,70 +101,70 @@ impl Fact {
 
 /// An interning table for the attributes of a day's checks.
 #[derive(Debug, Clone, Default)]
-pub(super) struct Facts {
-    list: Vec<Fact>,
+pub(super) struct AttributeTable {
+    entries: Vec<CheckAttributes>,
     /// Maps attributes to their index in `entries`. Built lazily, on the first lookup that needs
     /// it.
-    places: BTreeMap<Fact, u32>,
+    indices: BTreeMap<CheckAttributes, u32>,
 }
 
 #[derive(Clone, PartialEq, Message)]
-struct List {
+struct AttributeList {
     #[prost(message, repeated, tag = "1")]
-    facts: Vec<Fact>,
+    facts: Vec<CheckAttributes>,
 }
 
-impl Facts {
-    pub(super) fn get(&self, place: u32) -> &Fact {
-        &self.list[place as usize]
+impl AttributeTable {
+    pub(super) fn get(&self, index: u32) -> &CheckAttributes {
+        &self.entries[index as usize]
     }
 
     pub(super) fn len(&self) -> usize {
-        self.list.len()
+        self.entries.len()
     }
 
     /// Returns the index of `attributes`, inserting them if necessary. The last entry is checked
     /// first, because it usually matches.
-    pub(super) fn place(&mut self, fact: Fact) -> u32 {
-        let next = self.list.len() as u32;
-        if self.list.last() == Some(&fact) {
-            return next - 1;
+    pub(super) fn intern(&mut self, attributes: CheckAttributes) -> u32 {
+        let next_index = self.entries.len() as u32;
+        if self.entries.last() == Some(&attributes) {
+            return next_index - 1;
         }
 
-        if self.places.len() < self.list.len() {
-            self.places = self.list.iter().cloned().zip(0..).collect();
+        if self.indices.len() < self.entries.len() {
+            self.indices = self.entries.iter().cloned().zip(0..).collect();
         }
-        if let Some(place) = self.places.get(&fact) {
-            return *place;
+        if let Some(index) = self.indices.get(&attributes) {
+            return *index;
         }
 
-        self.places.insert(fact.clone(), next);
-        self.list.push(fact);
-        next
+        self.indices.insert(attributes.clone(), next_index);
+        self.entries.push(attributes);
+        next_index
     }
 
     /// See [`super::DaySegment::rewrite_text_fields`].
-    pub(super) fn change_texts(
+    pub(super) fn rewrite_text_fields(
         &mut self,
-        message: impl Fn(&str) -> Option<String>,
-        sample: impl Fn(&[u8]) -> Option<Vec<u8>>,
+        rewrite_message: impl Fn(&str) -> Option<String>,
+        rewrite_sample: impl Fn(&[u8]) -> Option<Vec<u8>>,
     ) -> bool {
         let mut is_changed = false;
-        for fact in &mut self.list {
-            if let Some(other) = fact.message.as_deref().and_then(&message) {
-                (fact.message, is_changed) = (Some(other), true);
+        for entry in &mut self.entries {
+            if let Some(replacement) = entry.message.as_deref().and_then(&rewrite_message) {
+                (entry.message, is_changed) = (Some(replacement), true);
             }
-            if let Some(other) = fact.sample.as_deref().and_then(&sample) {
-                (fact.sample, is_changed) = (Some(other), true);
+            if let Some(replacement) = entry.sample.as_deref().and_then(&rewrite_sample) {
+                (entry.sample, is_changed) = (Some(replacement), true);
             }
         }
-        self.places.clear();
+        self.indices.clear();
         is_changed
     }
 
     /// Encodes and compresses the entries at `indices`, in that order.
-    pub(super) fn pack(&self, places: &[u32]) -> Vec<u8> {
-        let list = List { facts: places.iter().map(|place| self.get(*place).clone()).collect() };
+    pub(super) fn pack(&self, indices: &[u32]) -> Vec<u8> {
+        let list = AttributeList { facts: indices.iter().map(|index| self.get(*index).clone()).collect() };
         let mut encoder = DeflateEncoder::new(Vec::new(), Compression::default());
         // Writing to a `Vec` cannot fail.
         match encoder.write_all(&list.encode_to_vec()) {
@@ -173,13 +173,13 @@ impl Facts {
         }
     }
 
-    pub(super) fn unpack(packed: &[u8]) -> Result<Self, Unreadable> {
+    pub(super) fn unpack(packed: &[u8]) -> Result<Self, UnpackError> {
         let mut bytes = Vec::new();
         DeflateDecoder::new(packed)
-            .take(BYTES)
+            .take(MAX_DECOMPRESSED_BYTES)
             .read_to_end(&mut bytes)
-            .map_err(Unreadable::because)?;
-        let list = List::decode(bytes.as_slice()).map_err(Unreadable::because)?.facts;
-        Ok(Self { list, places: BTreeMap::new() })
+            .map_err(UnpackError::new)?;
+        let entries = AttributeList::decode(bytes.as_slice()).map_err(UnpackError::new)?.facts;
+        Ok(Self { entries, indices: BTreeMap::new() })
     }
 }

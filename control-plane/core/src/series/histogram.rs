@@ -1,9 +1,9 @@
 //! A histogram that summarises the checks of any number of series and days in a few kilobytes.
 
-use super::{Quarter, Step, Summary, Unreadable, packed_timings};
+use super::{QuarterDaySummary, DurationBucket, DaySummary, UnpackError, unpack_timings};
 use crate::latency::Timing;
 use crate::time::{Micros, Timestamp};
-use crate::uptime::overlap;
+use crate::uptime::intersection;
 use std::ops::Range;
 
 /// Counts scheduled checks, and records the response times of the successful checks.
@@ -16,57 +16,57 @@ pub struct Histogram {
 
 impl Histogram {
     pub fn add_check(&mut self, check: &Timing) {
-        match check.duration_us {
+        match check.duration {
             None => self.failed += 1,
-            duration => self.add_successes(Step::of(duration), 1),
+            duration => self.add_successes(DurationBucket::from_micros(duration), 1),
         }
     }
 
-    fn add_quarter(&mut self, quarter: &Quarter) {
+    fn add_quarter(&mut self, quarter: &QuarterDaySummary) {
         self.failed += u64::from(quarter.failed);
-        for (step, count) in &quarter.totals.0 {
-            self.add_successes(*step, u64::from(*count));
+        for (bucket, count) in &quarter.durations.0 {
+            self.add_successes(*bucket, u64::from(*count));
         }
     }
 
-    pub fn add(&mut self, other: &Self) {
+    pub fn merge(&mut self, other: &Self) {
         self.failed += other.failed;
         self.successes.resize(self.successes.len().max(other.successes.len()), 0);
-        self.successes.iter_mut().zip(&other.successes).for_each(|(own, more)| *own += more);
+        self.successes.iter_mut().zip(&other.successes).for_each(|(count, other_count)| *count += other_count);
     }
 
-    pub fn successes(&self) -> u64 {
+    pub fn success_count(&self) -> u64 {
         self.successes.iter().sum()
     }
 
     /// Returns the response time in microseconds that the given `fraction` of successful checks
     /// don't exceed.
-    pub fn quantile(&self, share: f64) -> Option<Micros> {
-        let (wanted, mut seen) = ((self.successes() as f64 * share).ceil() as u64, 0);
-        let step = self.successes.iter().position(|count| {
-            seen += count;
-            seen >= wanted
+    pub fn quantile(&self, fraction: f64) -> Option<Micros> {
+        let (rank, mut cumulative) = ((self.success_count() as f64 * fraction).ceil() as u64, 0);
+        let bucket = self.successes.iter().position(|count| {
+            cumulative += count;
+            cumulative >= rank
         });
-        Step(u16::try_from(step?).ok()?).us()
+        DurationBucket(u16::try_from(bucket?).ok()?).as_micros()
     }
 
-    fn add_successes(&mut self, step: Step, count: u64) {
-        let place = usize::from(step.0);
-        if place >= self.successes.len() {
-            self.successes.resize(place + 1, 0);
+    fn add_successes(&mut self, bucket: DurationBucket, count: u64) {
+        let index = usize::from(bucket.0);
+        if index >= self.successes.len() {
+            self.successes.resize(index + 1, 0);
         }
-        self.successes[place] += count;
+        self.successes[index] += count;
     }
 }
 
 /// Builds a histogram from a series' packed checks within a time range.
 #[derive(Debug)]
-pub struct PackedRange {
+pub struct RangeHistogram {
     range: Range<Timestamp>,
     pub checks: Histogram,
 }
 
-impl PackedRange {
+impl RangeHistogram {
     pub fn new(range: Range<Timestamp>) -> Self {
         Self { range, checks: Histogram::default() }
     }
@@ -81,15 +81,15 @@ impl PackedRange {
         day: i64,
         summary: &[u8],
         segment: Option<&[u8]>,
-    ) -> Result<(), Unreadable> {
-        for (place, quarter) in Summary::unpack(summary)?.quarters.iter().enumerate() {
-            let [start, end] = [place, place + 1].map(|it| Summary::begins_us(day, it).to_millis());
-            let part = overlap(&(start..end), &self.range);
-            match segment.filter(|_| !part.is_empty() && part != (start..end)) {
+    ) -> Result<(), UnpackError> {
+        for (index, quarter) in DaySummary::unpack(summary)?.quarters.iter().enumerate() {
+            let [start, end] = [index, index + 1].map(|boundary| DaySummary::quarter_start(day, boundary).to_millis());
+            let covered = intersection(&(start..end), &self.range);
+            match segment.filter(|_| !covered.is_empty() && covered != (start..end)) {
                 Some(body) => {
-                    packed_timings(body, &part)?.iter().for_each(|it| self.checks.add_check(it))
+                    unpack_timings(body, &covered)?.iter().for_each(|timing| self.checks.add_check(timing))
                 }
-                None if part.contains(&(start + (end - start) / 2)) => {
+                None if covered.contains(&(start + (end - start) / 2)) => {
                     self.checks.add_quarter(quarter)
                 }
                 None => {}

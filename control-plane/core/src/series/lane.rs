@@ -7,7 +7,7 @@ use hyperverge_protocol::wire::Outcome;
 
 /// A period during which every check had the same state.
 #[derive(Debug, Clone, PartialEq, Eq)]
-pub struct LaneSpan {
+pub struct RegionStateSpan {
     pub from: Timestamp,
     pub to: Timestamp,
     pub state: RegionState,
@@ -17,20 +17,20 @@ pub struct LaneSpan {
 
 /// Groups chronologically ordered `checks` into spans between `from` and `to`. The state becomes
 /// unknown after `max_gap_ms` without a check.
-pub fn lane(
+pub fn build_state_spans(
     checks: Vec<StoredCheck>,
-    gap_ms: TimeDelta,
+    max_gap: TimeDelta,
     (from, to): (Timestamp, Timestamp),
-) -> Vec<LaneSpan> {
-    let mut spans: Vec<LaneSpan> = Vec::new();
-    let mut seen_at = from;
+) -> Vec<RegionStateSpan> {
+    let mut spans: Vec<RegionStateSpan> = Vec::new();
+    let mut last_check_at = from;
     for check in checks {
-        let at = check.row.started_us.floor_millis().clamp(from, to);
-        if at - seen_at > gap_ms {
-            let silent_from = if spans.is_empty() { from } else { seen_at + gap_ms };
-            add(&mut spans, unknown(silent_from));
+        let at = check.row.started.floor_millis().clamp(from, to);
+        if at - last_check_at > max_gap {
+            let gap_start = if spans.is_empty() { from } else { last_check_at + max_gap };
+            push_span(&mut spans, unknown_span(gap_start));
         }
-        seen_at = at;
+        last_check_at = at;
 
         let row = check.row;
         let state = match i32::try_from(row.outcome).map(Outcome::try_from) {
@@ -39,14 +39,14 @@ pub fn lane(
             Ok(Ok(Outcome::Fail)) => RegionState::Down,
             _ => RegionState::Unknown,
         };
-        add(
+        push_span(
             &mut spans,
-            LaneSpan { from: at, to: at, state, reason: row.reason, message: row.message },
+            RegionStateSpan { from: at, to: at, state, reason: row.reason, message: row.message },
         );
     }
 
-    if to - seen_at > gap_ms && !spans.is_empty() {
-        add(&mut spans, unknown(seen_at + gap_ms));
+    if to - last_check_at > max_gap && !spans.is_empty() {
+        push_span(&mut spans, unknown_span(last_check_at + max_gap));
     }
     if let Some(last) = spans.last_mut() {
         last.to = to;
@@ -54,12 +54,12 @@ pub fn lane(
     spans
 }
 
-fn unknown(from: Timestamp) -> LaneSpan {
-    LaneSpan { from, to: from, state: RegionState::Unknown, reason: None, message: None }
+fn unknown_span(from: Timestamp) -> RegionStateSpan {
+    RegionStateSpan { from, to: from, state: RegionState::Unknown, reason: None, message: None }
 }
 
 /// Ends the last span and appends `next`, unless both have the same state and reason.
-fn add(spans: &mut Vec<LaneSpan>, next: LaneSpan) {
+fn push_span(spans: &mut Vec<RegionStateSpan>, next: RegionStateSpan) {
     let Some(last) = spans.last_mut() else { return spans.push(next) };
     if (last.state, &last.reason) != (next.state, &next.reason) {
         last.to = next.from;

@@ -9,34 +9,34 @@ use std::collections::BTreeMap;
 
 /// Maximum number of measurement names in a chart. A monitor has at most 8, but earlier revisions
 /// may have used others.
-const NAMES: usize = 64;
+const MAX_NAMES: usize = 64;
 
 /// Accumulates the mean and sample count of each named measurement in each time interval.
 #[derive(Debug)]
 pub struct MeasurementChart {
-    from_ms: Timestamp,
-    step_ms: TimeDelta,
-    points: usize,
-    steps: BTreeMap<String, Vec<(f64, u32)>>,
+    from: Timestamp,
+    step: TimeDelta,
+    point_count: usize,
+    series: BTreeMap<String, Vec<(f64, u32)>>,
 }
 
 impl MeasurementChart {
-    pub fn new(from_ms: Timestamp, step_ms: TimeDelta, points: usize) -> Self {
-        Self { from_ms, step_ms, points, steps: BTreeMap::new() }
+    pub fn new(from: Timestamp, step: TimeDelta, point_count: usize) -> Self {
+        Self { from, step, point_count, series: BTreeMap::new() }
     }
 
     /// Adds a check's measurements, if the check was due within the chart's time range.
     pub fn add(&mut self, check: &NewResult) {
-        let place = (check.due_us.to_millis() - self.from_ms).div_euclid(self.step_ms);
-        let place = usize::try_from(place).ok().filter(|place| *place < self.points);
+        let index = (check.due.to_millis() - self.from).div_euclid(self.step);
+        let index = usize::try_from(index).ok().filter(|index| *index < self.point_count);
         let details = check.details.as_deref().and_then(|bytes| wire::Details::decode(bytes).ok());
-        let Some((place, details)) = place.zip(details) else { return };
+        let Some((index, details)) = index.zip(details) else { return };
 
         for (name, value) in Measurements::from_wire(&details.measurements).iter() {
-            if !self.steps.contains_key(name) && self.steps.len() < NAMES {
-                self.steps.insert(name.to_owned(), vec![(0.0, 0); self.points]);
+            if !self.series.contains_key(name) && self.series.len() < MAX_NAMES {
+                self.series.insert(name.to_owned(), vec![(0.0, 0); self.point_count]);
             }
-            if let Some((mean, count)) = self.steps.get_mut(name).map(|steps| &mut steps[place]) {
+            if let Some((mean, count)) = self.series.get_mut(name).map(|points| &mut points[index]) {
                 // Update the mean incrementally, because a running sum could overflow.
                 *count += 1;
                 *mean += value / f64::from(*count) - *mean / f64::from(*count);
@@ -45,10 +45,10 @@ impl MeasurementChart {
     }
 
     /// Returns each measurement's name and its mean for each interval.
-    pub fn means(self) -> impl Iterator<Item = (String, Vec<Option<f64>>)> {
+    pub fn into_means(self) -> impl Iterator<Item = (String, Vec<Option<f64>>)> {
         let mean = |(mean, count): (f64, u32)| (count > 0).then_some(mean);
-        self.steps
+        self.series
             .into_iter()
-            .map(move |(name, steps)| (name, steps.into_iter().map(mean).collect()))
+            .map(move |(name, points)| (name, points.into_iter().map(mean).collect()))
     }
 }

@@ -20,20 +20,20 @@ mod steps;
 mod summary;
 mod timings;
 
-use crate::history::Through;
+use crate::history::BatchWatermark;
 use crate::results::NewResult;
 use crate::time::{Micros, Timestamp, TimestampMicros};
 
-pub use change::greatest_change;
+pub use change::max_slowdown_ratios;
 pub use chart::{Chart, ChartPoint, PointState};
-pub use columns::Unreadable;
-pub use day::{Day, PackedCheck};
-pub use histogram::{Histogram, PackedRange};
-pub use lane::{LaneSpan, lane};
+pub use columns::UnpackError;
+pub use day::{DaySegment, PackedCheck};
+pub use histogram::{Histogram, RangeHistogram};
+pub use lane::{RegionStateSpan, build_state_spans};
 pub use measurements::MeasurementChart;
-pub use steps::Step;
-pub use summary::{QUARTERS, Quarter, Summary};
-pub use timings::packed_timings;
+pub use steps::DurationBucket;
+pub use summary::{QUARTERS_PER_DAY, QuarterDaySummary, DaySummary};
+pub use timings::unpack_timings;
 
 /// Length of a UTC day in microseconds.
 pub const DAY_US: Micros = Micros::from_secs(86_400);
@@ -45,25 +45,25 @@ pub struct StoredCheck {
     /// When the result was stored.
     pub received_at: Timestamp,
     /// The time up to which the agent had reported all results, as of this check's batch.
-    pub through: Through,
+    pub complete_through: BatchWatermark,
     /// The check result. Its `confirmation_index` is negative if the check is undated.
     pub row: NewResult,
 }
 
 impl StoredCheck {
     /// Returns the key that orders and uniquely identifies checks within a series.
-    pub fn key(&self) -> (TimestampMicros, i64, i64) {
-        (self.row.due_us, self.row.revision, self.row.burst_index)
+    pub fn sort_key(&self) -> (TimestampMicros, i64, i64) {
+        (self.row.due, self.row.revision, self.row.confirmation_index)
     }
 
     /// Returns `true` if the check's times are relative to a host boot during which the agent never
     /// reached the control plane.
     pub fn is_undated(&self) -> bool {
-        self.row.burst_index < 0
+        self.row.confirmation_index < 0
     }
 }
 
 /// Converts a Unix time in microseconds to the number of UTC days since the epoch.
-pub fn day_of(due_us: TimestampMicros) -> i64 {
-    due_us.div_euclid(DAY_US)
+pub fn epoch_day(due: TimestampMicros) -> i64 {
+    due.div_euclid(DAY_US)
 }

@@ -1,50 +1,50 @@
 //! Decodes only the durations from a packed day, which is much faster than decoding every column.
 
-use super::Step;
-use super::columns::Unreadable;
-use super::day::Packed;
-use super::facts::Facts;
+use super::DurationBucket;
+use super::columns::UnpackError;
+use super::day::PackedSegment;
+use super::facts::AttributeTable;
 use crate::latency::Timing;
 use crate::time::{Micros, Timestamp, TimestampMicros};
 use prost::Message;
 use std::ops::Range;
 
 /// Index of the due time column. The column indices must match the order in `day.rs`.
-const DUE: usize = 0;
-const CONFIRMATION: usize = 2;
-const TOTAL: usize = 5;
-const PHASES: Range<usize> = 6..11;
-const FACT: usize = 16;
+const DUE_COLUMN: usize = 0;
+const CONFIRMATION_COLUMN: usize = 2;
+const TOTAL_COLUMN: usize = 5;
+const PHASE_COLUMNS: Range<usize> = 6..11;
+const ATTRIBUTES_COLUMN: usize = 16;
 
 /// Returns the timings of a packed day's scheduled checks that were due within `range`, in
 /// chronological order.
-pub fn packed_timings(body: &[u8], range: &Range<Timestamp>) -> Result<Vec<Timing>, Unreadable> {
-    let packed = Packed::decode(body).map_err(Unreadable::because)?;
-    let column = |place: usize| {
-        let column = packed.columns.get(place);
+pub fn unpack_timings(body: &[u8], range: &Range<Timestamp>) -> Result<Vec<Timing>, UnpackError> {
+    let packed = PackedSegment::decode(body).map_err(UnpackError::new)?;
+    let unpack_column = |index: usize| {
+        let column = packed.columns.get(index);
         column
-            .ok_or_else(|| Unreadable::because("a column is missing"))?
+            .ok_or_else(|| UnpackError::new("a column is missing"))?
             .unpack(packed.rows as usize)
     };
-    let (due, confirmations, fact_places) = (column(DUE)?, column(CONFIRMATION)?, column(FACT)?);
-    let (totals, facts) = (column(TOTAL)?, Facts::unpack(&packed.facts)?);
-    let phases = PHASES.map(column).collect::<Result<Vec<_>, _>>()?;
+    let (due_times, confirmations, attribute_indices) = (unpack_column(DUE_COLUMN)?, unpack_column(CONFIRMATION_COLUMN)?, unpack_column(ATTRIBUTES_COLUMN)?);
+    let (totals, attributes) = (unpack_column(TOTAL_COLUMN)?, AttributeTable::unpack(&packed.facts)?);
+    let phases = PHASE_COLUMNS.map(unpack_column).collect::<Result<Vec<_>, _>>()?;
 
-    let us = |step: i64| Step(u16::try_from(step).unwrap_or(0)).us();
+    let to_micros = |bucket: i64| DurationBucket(u16::try_from(bucket).unwrap_or(0)).as_micros();
     let [first, end] =
-        [range.start, range.end].map(|at| due.partition_point(|us| us / 1_000 < at.as_millis()));
+        [range.start, range.end].map(|at| due_times.partition_point(|due_us| due_us / 1_000 < at.as_millis()));
 
     let mut timings = Vec::new();
     for row in (first..end).filter(|row| confirmations[*row] == 0) {
-        let fact = u32::try_from(fact_places[row]).ok().filter(|it| (*it as usize) < facts.len());
-        let fact = fact.ok_or_else(|| Unreadable::because("a check has no facts"))?;
-        let sum = phases.iter().filter_map(|phase| us(phase[row])).reduce(Micros::saturating_add);
+        let index = u32::try_from(attribute_indices[row]).ok().filter(|index| (*index as usize) < attributes.len());
+        let index = index.ok_or_else(|| UnpackError::new("a check has no facts"))?;
+        let phase_sum = phases.iter().filter_map(|phase| to_micros(phase[row])).reduce(Micros::saturating_add);
         // The total is stored as an offset from the bucket of the phase sum.
         let duration_us =
-            sum.or_else(|| us(totals[row] + i64::from(Step::of(Some(Micros::ZERO)).0)));
+            phase_sum.or_else(|| to_micros(totals[row] + i64::from(DurationBucket::from_micros(Some(Micros::ZERO)).0)));
         timings.extend(Timing::new(
-            TimestampMicros::from_micros(due[row]),
-            facts.get(fact).outcome,
+            TimestampMicros::from_micros(due_times[row]),
+            attributes.get(index).outcome,
             duration_us.unwrap_or(Micros::ZERO),
         ));
     }

@@ -1,23 +1,23 @@
 //! Parses b-tree cells to find their size and their overflow pages.
 
 use super::Layout;
-use super::bytes::{u32_at, varint_at};
+use super::bytes::{read_u32, read_varint};
 use std::ops::Range;
 
 /// Minimum space that a cell occupies, even if its content is shorter.
-const MIN_BYTES: usize = 4;
+const MIN_CELL_BYTES: usize = 4;
 
 /// The type of a b-tree page, as identified by its first byte.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
-pub(super) enum Kind {
+pub(super) enum PageKind {
     IndexInterior = 2,
     TableInterior = 5,
     IndexLeaf = 10,
     TableLeaf = 13,
 }
 
-impl Kind {
-    pub(super) fn of(first_byte: u8) -> Option<Self> {
+impl PageKind {
+    pub(super) fn from_byte(first_byte: u8) -> Option<Self> {
         [Self::IndexInterior, Self::TableInterior, Self::IndexLeaf, Self::TableLeaf]
             .into_iter()
             .find(|kind| *kind as u8 == first_byte)
@@ -30,57 +30,57 @@ impl Kind {
 
 /// The overflow pages of one cell.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
-pub struct Chain {
-    pub first: u32,
-    pub pages: usize,
+pub struct OverflowChain {
+    pub first_page: u32,
+    pub page_count: usize,
     /// Number of bytes in use at the start of the last page.
-    pub last_used: usize,
+    pub last_page_len: usize,
 }
 
 /// Parses the cell at `start`, returning its byte range and its overflow chain, if any.
-pub(super) fn read(
+pub(super) fn parse(
     layout: &Layout,
-    kind: Kind,
+    kind: PageKind,
     page: &[u8],
     start: usize,
-) -> Option<(Range<usize>, Option<Chain>)> {
-    let mut at = if kind.is_leaf() { start } else { start + 4 };
+) -> Option<(Range<usize>, Option<OverflowChain>)> {
+    let mut offset = if kind.is_leaf() { start } else { start + 4 };
     let (mut end, mut chain) = (0, None);
-    if kind == Kind::TableInterior {
-        end = varint_at(page, at)?.1;
+    if kind == PageKind::TableInterior {
+        end = read_varint(page, offset)?.1;
     } else {
-        let (payload, behind) = varint_at(page, at)?;
-        at = if kind == Kind::TableLeaf { varint_at(page, behind)?.1 } else { behind };
-        let payload = usize::try_from(i32::try_from(payload).ok()?).ok()?;
-        let local = local_bytes(layout, kind, payload);
-        end += at + local;
-        if local < payload {
-            chain = Some(rest(layout, u32_at(page, end)?, payload - local));
+        let (payload_len, next_offset) = read_varint(page, offset)?;
+        offset = if kind == PageKind::TableLeaf { read_varint(page, next_offset)?.1 } else { next_offset };
+        let payload_len = usize::try_from(i32::try_from(payload_len).ok()?).ok()?;
+        let local_len = local_payload_len(layout, kind, payload_len);
+        end += offset + local_len;
+        if local_len < payload_len {
+            chain = Some(overflow_chain(layout, read_u32(page, end)?, payload_len - local_len));
             end += 4;
         }
     }
 
-    let end = end.max(start + MIN_BYTES);
-    (end <= layout.usable).then_some((start..end, chain))
+    let end = end.max(start + MIN_CELL_BYTES);
+    (end <= layout.usable_size).then_some((start..end, chain))
 }
 
 /// Returns the number of payload bytes stored in the cell itself rather than in overflow pages.
-fn local_bytes(layout: &Layout, kind: Kind, payload: usize) -> usize {
-    let usable = layout.usable;
-    let max = match kind {
-        Kind::TableLeaf => usable - 35,
+fn local_payload_len(layout: &Layout, kind: PageKind, payload_len: usize) -> usize {
+    let usable = layout.usable_size;
+    let max_local = match kind {
+        PageKind::TableLeaf => usable - 35,
         _ => (usable - 12) * 64 / 255 - 23,
     };
-    let min = (usable - 12) * 32 / 255 - 23;
-    if payload <= max {
-        return payload;
+    let min_local = (usable - 12) * 32 / 255 - 23;
+    if payload_len <= max_local {
+        return payload_len;
     }
-    let fitting = min + (payload - min) % (usable - 4);
-    if fitting <= max { fitting } else { min }
+    let local_len = min_local + (payload_len - min_local) % (usable - 4);
+    if local_len <= max_local { local_len } else { min_local }
 }
 
-fn rest(layout: &Layout, first: u32, bytes: usize) -> Chain {
-    let each = layout.usable - 4;
-    let pages = bytes.div_ceil(each);
-    Chain { first, pages, last_used: 4 + bytes - (pages - 1) * each }
+fn overflow_chain(layout: &Layout, first_page: u32, bytes: usize) -> OverflowChain {
+    let bytes_per_page = layout.usable_size - 4;
+    let page_count = bytes.div_ceil(bytes_per_page);
+    OverflowChain { first_page, page_count, last_page_len: 4 + bytes - (page_count - 1) * bytes_per_page }
 }

@@ -1,20 +1,20 @@
 //! Status page branding: the logo, colour, header links and the sites allowed to embed the page.
 
-use super::{Colour, check_line, logo};
-use crate::notification::is_address;
+use super::{Colour, validate_line, logo};
+use crate::notification::is_email_address;
 use hyperverge_protocol::problem::FieldProblem;
 use serde::{Deserialize, Serialize};
 use url::Url;
 
 /// Maximum number of links in the page header.
-const LINKS: usize = 10;
+const MAX_LINKS: usize = 10;
 /// Maximum number of origins that may embed a page.
-const SITES: usize = 20;
+const MAX_EMBED_ORIGINS: usize = 20;
 /// Maximum length of a link's URL.
-const URL_BYTES: usize = 2_000;
+const MAX_URL_BYTES: usize = 2_000;
 /// Maximum length of an embedding origin, chosen so that the full list fits within a proxy's header
 /// size limit.
-const SITE_BYTES: usize = 120;
+const MAX_ORIGIN_BYTES: usize = 120;
 
 #[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(default)]
@@ -42,51 +42,51 @@ impl Appearance {
     /// Converts each value to its canonical form. Blank values are removed, and invalid values are
     /// kept for `validate` to report.
     pub fn normalised(self) -> Self {
-        let given = |text: Option<String>| text.filter(|text| !text.trim().is_empty());
-        let link = |PageLink { title, url }| PageLink { title, url: link_url(&url).unwrap_or(url) };
+        let non_blank = |text: Option<String>| text.filter(|text| !text.trim().is_empty());
+        let normalise_link = |PageLink { title, url }| PageLink { title, url: safe_link_url(&url).unwrap_or(url) };
         Self {
-            logo: given(self.logo).map(|text| logo::read(&text).unwrap_or(text)),
-            colour: given(self.colour)
-                .map(|text| Colour::read(&text).map_or(text, |it| it.to_string())),
-            links: self.links.into_iter().map(link).collect(),
-            embed_in: self.embed_in.into_iter().map(|text| site(&text).unwrap_or(text)).collect(),
+            logo: non_blank(self.logo).map(|text| logo::from_base64(&text).unwrap_or(text)),
+            colour: non_blank(self.colour)
+                .map(|text| Colour::parse(&text).map_or(text, |colour| colour.to_string())),
+            links: self.links.into_iter().map(normalise_link).collect(),
+            embed_in: self.embed_in.into_iter().map(|text| parse_embed_origin(&text).unwrap_or(text)).collect(),
         }
     }
 
     pub fn colour(&self) -> Option<Colour> {
-        self.colour.as_deref().and_then(Colour::read)
+        self.colour.as_deref().and_then(Colour::parse)
     }
 
-    pub(super) fn check(&self) -> Vec<FieldProblem> {
-        let logo = self.logo.as_deref().and_then(|text| logo::read(text).err());
+    pub(super) fn validate(&self) -> Vec<FieldProblem> {
+        let logo_error = self.logo.as_deref().and_then(|text| logo::from_base64(text).err());
         let mut problems =
-            Vec::from_iter(logo.map(|rule| FieldProblem::new("logo", rule.to_string())));
+            Vec::from_iter(logo_error.map(|rule| FieldProblem::new("logo", rule.to_string())));
         if self.colour.is_some() && self.colour().is_none() {
             problems.push(FieldProblem::new("colour", "must be a colour such as #0a7c5a"));
         }
 
-        for (field, count, most) in
-            [("links", self.links.len(), LINKS), ("embed_in", self.embed_in.len(), SITES)]
+        for (field, count, max) in
+            [("links", self.links.len(), MAX_LINKS), ("embed_in", self.embed_in.len(), MAX_EMBED_ORIGINS)]
         {
-            if count > most {
-                problems.push(FieldProblem::new(field, format!("must be at most {most}")));
+            if count > max {
+                problems.push(FieldProblem::new(field, format!("must be at most {max}")));
             }
         }
 
-        for (place, link) in self.links.iter().enumerate().take(LINKS) {
-            check_line(&format!("links[{place}].title"), &link.title, &mut problems);
-            if link_url(&link.url).is_none() {
+        for (index, link) in self.links.iter().enumerate().take(MAX_LINKS) {
+            validate_line(&format!("links[{index}].title"), &link.title, &mut problems);
+            if safe_link_url(&link.url).is_none() {
                 let rule = format!(
-                    "must be an https, http, mailto or tel URL of at most {URL_BYTES} bytes"
+                    "must be an https, http, mailto or tel URL of at most {MAX_URL_BYTES} bytes"
                 );
-                problems.push(FieldProblem::new(format!("links[{place}].url"), rule));
+                problems.push(FieldProblem::new(format!("links[{index}].url"), rule));
             }
         }
 
-        for (place, text) in self.embed_in.iter().enumerate().take(SITES) {
-            if site(text).is_none() {
+        for (index, text) in self.embed_in.iter().enumerate().take(MAX_EMBED_ORIGINS) {
+            if parse_embed_origin(text).is_none() {
                 let rule = "must be a site, such as https://example.com or https://*.example.com";
-                problems.push(FieldProblem::new(format!("embed_in[{place}]"), rule));
+                problems.push(FieldProblem::new(format!("embed_in[{index}]"), rule));
             }
         }
         problems
@@ -95,30 +95,30 @@ impl Appearance {
 
 /// Normalises a link's URL, or returns `None` if it is invalid. Only schemes that can't run scripts
 /// are allowed.
-pub(super) fn link_url(text: &str) -> Option<String> {
+pub(super) fn safe_link_url(text: &str) -> Option<String> {
     let text = text.trim();
-    let start = text.split([':', '/']).next().unwrap_or_default();
-    let scheme = match start {
-        _ if start == text && is_address(text) => "mailto:",
-        _ if start.trim_matches('.').contains('.') => "https://",
+    let first_segment = text.split([':', '/']).next().unwrap_or_default();
+    let scheme = match first_segment {
+        _ if first_segment == text && is_email_address(text) => "mailto:",
+        _ if first_segment.trim_matches('.').contains('.') => "https://",
         _ => "",
     };
 
     let url = Url::parse(&format!("{scheme}{text}")).ok()?;
     let is_safe = matches!(url.scheme(), "https" | "http" | "mailto" | "tel");
-    (is_safe && url.as_str().len() <= URL_BYTES).then(|| url.into())
+    (is_safe && url.as_str().len() <= MAX_URL_BYTES).then(|| url.into())
 }
 
 /// Parses `text` into an origin suitable for the `frame-ancestors` directive.
-fn site(text: &str) -> Option<String> {
+fn parse_embed_origin(text: &str) -> Option<String> {
     let (scheme, rest) = text.trim().split_once("://").unwrap_or(("https", text.trim()));
-    let (any, rest) = rest.strip_prefix("*.").map_or(("", rest), |rest| ("*.", rest));
+    let (wildcard, rest) = rest.strip_prefix("*.").map_or(("", rest), |rest| ("*.", rest));
     let url = Url::parse(&format!("{scheme}://{rest}")).ok()?;
     let (scheme, host) = (url.scheme(), url.host_str()?);
     let port = url.port().map(|port| format!(":{port}")).unwrap_or_default();
-    let origin = format!("{scheme}://{any}{host}{port}");
+    let origin = format!("{scheme}://{wildcard}{host}{port}");
 
-    let is_plain = host.bytes().all(|b| b.is_ascii_alphanumeric() || b == b'-' || b == b'.');
-    let is_one = !rest.contains(char::is_whitespace) && origin.len() <= SITE_BYTES;
-    (matches!(scheme, "https" | "http") && is_plain && is_one).then_some(origin)
+    let is_valid_host = host.bytes().all(|b| b.is_ascii_alphanumeric() || b == b'-' || b == b'.');
+    let is_single_origin = !rest.contains(char::is_whitespace) && origin.len() <= MAX_ORIGIN_BYTES;
+    (matches!(scheme, "https" | "http") && is_valid_host && is_single_origin).then_some(origin)
 }

@@ -6,11 +6,11 @@
 use base64::prelude::{BASE64_STANDARD, Engine};
 
 /// Maximum size of the logo image.
-pub const BYTES: usize = 64 * 1024;
+pub const MAX_BYTES: usize = 64 * 1024;
 
 /// Encodes `image` as a `data:` URL, or returns a validation message.
-pub fn url(image: &[u8]) -> Result<String, LogoError> {
-    if image.len() > BYTES {
+pub fn to_data_url(image: &[u8]) -> Result<String, LogoError> {
+    if image.len() > MAX_BYTES {
         return Err(LogoError::TooLarge);
     }
     let format = match image {
@@ -26,10 +26,10 @@ pub fn url(image: &[u8]) -> Result<String, LogoError> {
 
 /// Parses a Base64 image, with or without a `data:` URL prefix. The media type is detected from the
 /// content.
-pub(super) fn read(text: &str) -> Result<String, LogoError> {
+pub(super) fn from_base64(text: &str) -> Result<String, LogoError> {
     let encoded = text.split_once(";base64,").map_or(text, |(_, encoded)| encoded);
     let image = BASE64_STANDARD.decode(encoded.split_whitespace().collect::<String>());
-    url(&image.map_err(|_| LogoError::NotBase64)?)
+    to_data_url(&image.map_err(|_| LogoError::NotBase64)?)
 }
 
 /// Returns `true` if `text` looks like an SVG. The namespace is required, because browsers won't
@@ -41,7 +41,7 @@ fn is_svg(text: &str) -> bool {
 /// The reason an image can't be used as a logo.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, thiserror::Error)]
 pub enum LogoError {
-    #[error("must be at most {} KiB", BYTES / 1024)]
+    #[error("must be at most {} KiB", MAX_BYTES / 1024)]
     TooLarge,
     #[error("must be a PNG, JPEG, GIF, WebP or SVG image")]
     UnsupportedFormat,

@@ -28,21 +28,21 @@ pub use announcement::MaintenanceNotice;
 pub use appearance::{Appearance, PageLink};
 pub use colour::Colour;
 pub use page::{
-    GROUPS, Group, NETWORKS, PART_MONITORS, PARTS, Part, PartWord, StatusPage, TITLE_CHARS,
+    MAX_GROUPS, ComponentGroup, MAX_NETWORKS, MAX_MONITORS_PER_COMPONENT, MAX_COMPONENTS, Component, ComponentStateOverride, StatusPage, MAX_TITLE_CHARS,
 };
 pub use password::{PagePassword, PasswordChange};
-pub use places::{PageKey, Places};
-pub use post::{Post, PostKind, PostState, UPDATE_CHARS, UPDATES, Update};
+pub use places::{PageKey, DeliveryLimits};
+pub use post::{Post, PostKind, PostState, MAX_UPDATE_CHARS, MAX_UPDATES, Update};
 pub use present::MonitorFacts;
-pub use renames::renamed_parts;
-pub use response_times::{PublicRegion, RegionTimes, ResponseTimes, TIMED_PARTS};
-pub use standing::{DAYS, Day, PartStanding, PartState, Standing, standing};
-pub use subscriber::{SubscriberKind, letter, reported_update};
+pub use renames::renamed_components;
+pub use response_times::{PublicRegion, RegionResponseTimes, ResponseTimes, MAX_CHARTED_COMPONENTS};
+pub use standing::{HISTORY_DAYS, DailyUptime, ComponentStatus, ComponentState, PageSnapshot, build_snapshot};
+pub use subscriber::{SubscriberKind, build_post_email, find_update};
 
-use crate::notification::suppression::line_problem;
+use crate::notification::suppression::validate_single_line;
 use hyperverge_protocol::problem::FieldProblem;
 
 /// Validates that `text` is a single line within the title length limit.
-fn check_line(field: &str, text: &str, problems: &mut Vec<FieldProblem>) {
-    problems.extend(line_problem(field, text, TITLE_CHARS));
+fn validate_line(field: &str, text: &str, problems: &mut Vec<FieldProblem>) {
+    problems.extend(validate_single_line(field, text, MAX_TITLE_CHARS));
 }

@@ -1,7 +1,7 @@
 //! The configuration of a status page.
 
 use super::{
-    Appearance, MaintenanceNotice, PagePassword, PublicRegion, check_line, response_times,
+    Appearance, MaintenanceNotice, PagePassword, PublicRegion, validate_line, response_times,
 };
 use crate::words::words;
 use hyperverge_protocol::egress::Cidr;
@@ -11,15 +11,15 @@ use std::collections::BTreeSet;
 use std::net::IpAddr;
 
 /// Maximum number of component groups per page.
-pub const GROUPS: usize = 50;
+pub const MAX_GROUPS: usize = 50;
 /// Maximum number of components per page.
-pub const PARTS: usize = 200;
+pub const MAX_COMPONENTS: usize = 200;
 /// Maximum number of monitors per component.
-pub const PART_MONITORS: usize = 50;
+pub const MAX_MONITORS_PER_COMPONENT: usize = 50;
 /// Maximum number of networks in a page's allowlist.
-pub const NETWORKS: usize = 50;
+pub const MAX_NETWORKS: usize = 50;
 /// Maximum length of a name or title.
-pub const TITLE_CHARS: usize = 100;
+pub const MAX_TITLE_CHARS: usize = 100;
 
 /// The configuration of a status page.
 #[derive(Debug, Clone, Default, PartialEq, Eq)]
@@ -35,8 +35,8 @@ pub struct StatusPage {
     pub networks: Vec<Cidr>,
     pub password: Option<PagePassword>,
     /// Components that belong to no group, which are displayed first.
-    pub ungrouped: Vec<Part>,
-    pub groups: Vec<Group>,
+    pub ungrouped: Vec<Component>,
+    pub groups: Vec<ComponentGroup>,
     pub appearance: Appearance,
     pub response_times: Vec<PublicRegion>,
     pub maintenance: MaintenanceNotice,
@@ -44,23 +44,24 @@ pub struct StatusPage {
 
 /// Components displayed under a common heading.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
-pub struct Group {
+pub struct ComponentGroup {
     pub name: String,
-    pub parts: Vec<Part>,
+    #[serde(rename = "parts")]
+pub components: Vec<Component>,
 }
 
 /// A service listed on a status page under its customer-facing name.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
-pub struct Part {
+pub struct Component {
     pub name: String,
     /// Names of the component's monitors. The component is disrupted when any of them is down.
     pub monitors: Vec<String>,
-    pub state: PartWord,
+    pub state: ComponentStateOverride,
 }
 
 /// Whether a component's state is derived from its monitors or set manually.
 #[derive(Debug, Clone, Copy, Default, PartialEq, Eq)]
-pub enum PartWord {
+pub enum ComponentStateOverride {
     #[default]
     Automatic,
     Up,
@@ -68,7 +69,7 @@ pub enum PartWord {
 }
 words!(
     /// The state of a status page component. Use `automatic` to derive it from the component's monitors.
-    PartWord,
+    ComponentStateOverride as PartWord,
     "state of a part",
     Automatic = "automatic",
     Up = "up",
@@ -76,41 +77,41 @@ words!(
 );
 
 impl StatusPage {
-    pub fn parts(&self) -> impl Iterator<Item = &Part> {
-        self.ungrouped.iter().chain(self.groups.iter().flat_map(|group| &group.parts))
+    pub fn components(&self) -> impl Iterator<Item = &Component> {
+        self.ungrouped.iter().chain(self.groups.iter().flat_map(|group| &group.components))
     }
 
-    pub fn parts_mut(&mut self) -> impl Iterator<Item = &mut Part> {
-        self.ungrouped.iter_mut().chain(self.groups.iter_mut().flat_map(|group| &mut group.parts))
+    pub fn components_mut(&mut self) -> impl Iterator<Item = &mut Component> {
+        self.ungrouped.iter_mut().chain(self.groups.iter_mut().flat_map(|group| &mut group.components))
     }
 
     /// Returns each component with its field path in an API request.
-    pub fn part_fields(&self) -> impl Iterator<Item = (String, &Part)> {
+    pub fn components_with_paths(&self) -> impl Iterator<Item = (String, &Component)> {
         let groups = self.groups.iter().enumerate();
-        let groups = groups.map(|(place, group)| (format!("groups[{place}]."), &group.parts));
-        [(String::new(), &self.ungrouped)].into_iter().chain(groups).flat_map(|(at, parts)| {
-            parts.iter().enumerate().map(move |(place, part)| (format!("{at}parts[{place}]"), part))
+        let groups = groups.map(|(index, group)| (format!("groups[{index}]."), &group.components));
+        [(String::new(), &self.ungrouped)].into_iter().chain(groups).flat_map(|(prefix, components)| {
+            components.iter().enumerate().map(move |(index, component)| (format!("{prefix}parts[{index}]"), component))
         })
     }
 
     /// Returns the groups, preceded by an unnamed group for any ungrouped components. Older
     /// versions expect this representation.
-    pub fn sections(&self) -> Vec<Group> {
-        let first = Group { name: String::new(), parts: self.ungrouped.clone() };
-        let first = Some(first).filter(|first| !first.parts.is_empty());
-        first.into_iter().chain(self.groups.iter().cloned()).collect()
+    pub fn sections(&self) -> Vec<ComponentGroup> {
+        let unnamed = ComponentGroup { name: String::new(), components: self.ungrouped.clone() };
+        let unnamed = Some(unnamed).filter(|unnamed| !unnamed.components.is_empty());
+        unnamed.into_iter().chain(self.groups.iter().cloned()).collect()
     }
 
     /// Sets the groups and ungrouped components from the output of [`Self::sections`].
-    pub fn with_sections(self, sections: Vec<Group>) -> Self {
+    pub fn with_sections(self, sections: Vec<ComponentGroup>) -> Self {
         let (unnamed, groups): (Vec<_>, _) =
-            sections.into_iter().partition(|it| it.name.is_empty());
-        Self { ungrouped: unnamed.into_iter().flat_map(|it| it.parts).collect(), groups, ..self }
+            sections.into_iter().partition(|section| section.name.is_empty());
+        Self { ungrouped: unnamed.into_iter().flat_map(|section| section.components).collect(), groups, ..self }
     }
 
     /// Returns the names of the monitors in all components.
-    pub fn monitors(&self) -> BTreeSet<String> {
-        self.parts().flat_map(|part| part.monitors.iter().cloned()).collect()
+    pub fn monitor_names(&self) -> BTreeSet<String> {
+        self.components().flat_map(|component| component.monitors.iter().cloned()).collect()
     }
 
     /// Returns the page's public URL, which is also the base URL for its other formats and
@@ -128,56 +129,56 @@ impl StatusPage {
 
     /// Returns `true` if a visitor with this IP address may view the page. An unknown address is
     /// only allowed if the page is unrestricted.
-    pub fn admits(&self, visitor: Option<IpAddr>) -> bool {
-        let is_in = |visitor| self.networks.iter().any(|network| network.contains(visitor));
-        self.networks.is_empty() || visitor.is_some_and(is_in)
+    pub fn allows_visitor(&self, visitor: Option<IpAddr>) -> bool {
+        let is_allowed = |visitor| self.networks.iter().any(|network| network.contains(visitor));
+        self.networks.is_empty() || visitor.is_some_and(is_allowed)
     }
 
     /// Returns all validation errors.
-    pub fn check(&self) -> Vec<FieldProblem> {
-        let mut problems = self.appearance.check();
-        check_line("title", &self.title, &mut problems);
-        if self.host.as_ref().is_some_and(|host| !is_host(host)) {
+    pub fn validate(&self) -> Vec<FieldProblem> {
+        let mut problems = self.appearance.validate();
+        validate_line("title", &self.title, &mut problems);
+        if self.host.as_ref().is_some_and(|host| !is_valid_custom_domain(host)) {
             let rule = "must be a host name, such as status.example.com";
             problems.push(FieldProblem::new("host", rule));
         }
 
-        if self.networks.len() > NETWORKS {
-            problems.push(FieldProblem::new("networks", format!("must be at most {NETWORKS}")));
+        if self.networks.len() > MAX_NETWORKS {
+            problems.push(FieldProblem::new("networks", format!("must be at most {MAX_NETWORKS}")));
         }
-        if self.groups.len() > GROUPS {
-            problems.push(FieldProblem::new("groups", format!("must be at most {GROUPS}")));
+        if self.groups.len() > MAX_GROUPS {
+            problems.push(FieldProblem::new("groups", format!("must be at most {MAX_GROUPS}")));
         }
-        if self.parts().count() > PARTS {
+        if self.components().count() > MAX_COMPONENTS {
             let field = if self.groups.is_empty() { "parts" } else { "groups" };
             problems
-                .push(FieldProblem::new(field, format!("must have at most {PARTS} components")));
+                .push(FieldProblem::new(field, format!("must have at most {MAX_COMPONENTS} components")));
         }
 
-        for (place, group) in self.groups.iter().enumerate() {
-            check_line(&format!("groups[{place}].name"), &group.name, &mut problems);
+        for (index, group) in self.groups.iter().enumerate() {
+            validate_line(&format!("groups[{index}].name"), &group.name, &mut problems);
         }
 
         let mut names = BTreeSet::new();
-        for (at, part) in self.part_fields() {
-            check_line(&format!("{at}.name"), &part.name, &mut problems);
-            if !names.insert(&part.name) {
+        for (path, component) in self.components_with_paths() {
+            validate_line(&format!("{path}.name"), &component.name, &mut problems);
+            if !names.insert(&component.name) {
                 let rule = "is the name of another component of this page";
-                problems.push(FieldProblem::new(format!("{at}.name"), rule));
+                problems.push(FieldProblem::new(format!("{path}.name"), rule));
             }
-            if part.monitors.len() > PART_MONITORS {
-                let rule = format!("must be at most {PART_MONITORS}");
-                problems.push(FieldProblem::new(format!("{at}.monitors"), rule));
+            if component.monitors.len() > MAX_MONITORS_PER_COMPONENT {
+                let rule = format!("must be at most {MAX_MONITORS_PER_COMPONENT}");
+                problems.push(FieldProblem::new(format!("{path}.monitors"), rule));
             }
         }
 
-        response_times::check(&self.response_times, &mut problems);
+        response_times::validate(&self.response_times, &mut problems);
         problems
     }
 }
 
 /// Returns `true` if `host` is an ASCII domain name containing at least one dot.
-fn is_host(host: &str) -> bool {
+fn is_valid_custom_domain(host: &str) -> bool {
     let is_label = |label: &str| {
         (1..=63).contains(&label.len())
             && label.bytes().all(|b| b.is_ascii_lowercase() || b.is_ascii_digit() || b == b'-')
@@ -185,8 +186,8 @@ fn is_host(host: &str) -> bool {
             && !label.ends_with('-')
     };
     let has_letter = |label: &str| label.bytes().any(|b| b.is_ascii_alphabetic());
-    let last = host.rsplit('.').next().unwrap_or_default();
-    host.len() <= 253 && host.contains('.') && host.split('.').all(is_label) && has_letter(last)
+    let top_level = host.rsplit('.').next().unwrap_or_default();
+    host.len() <= 253 && host.contains('.') && host.split('.').all(is_label) && has_letter(top_level)
 }
 
 #[cfg(test)]
@@ -194,9 +195,9 @@ mod tests {
     use super::*;
 
     #[test]
-    fn a_host_is_a_name_of_its_own() {
+    fn custom_domain_must_be_qualified_host_name() {
         for host in ["status.example.com", "xn--stats-cva.example"] {
-            assert!(is_host(host), "{host}");
+            assert!(is_valid_custom_domain(host), "{host}");
         }
         for host in [
             "",
@@ -208,7 +209,7 @@ mod tests {
             "a b.example",
             "[::1]",
         ] {
-            assert!(!is_host(host), "{host}");
+            assert!(!is_valid_custom_domain(host), "{host}");
         }
     }
 }

@@ -15,32 +15,32 @@ pub struct PageKey {
 
 /// Limits on the number of concurrent delivery attempts.
 #[derive(Debug, Clone, Copy)]
-pub struct Places {
-    pub page: usize,
-    pub organisation: usize,
+pub struct DeliveryLimits {
+    pub per_page: usize,
+    pub per_organisation: usize,
     pub total: usize,
 }
 
-impl Places {
+impl DeliveryLimits {
     /// Returns the number of attempts that `page` may start. `in_flight` yields the page of each
     /// attempt in progress.
-    pub fn free(self, page: PageKey, running: impl Iterator<Item = PageKey>) -> usize {
-        let (mut own, mut organisation, mut total) = (0, 0, 0);
-        for other in running {
-            own += usize::from(other == page);
-            organisation += usize::from(other.organisation_id == page.organisation_id);
-            total += 1;
+    pub fn available_slots(self, page: PageKey, in_flight: impl Iterator<Item = PageKey>) -> usize {
+        let (mut page_attempts, mut org_attempts, mut total_attempts) = (0, 0, 0);
+        for other in in_flight {
+            page_attempts += usize::from(other == page);
+            org_attempts += usize::from(other.organisation_id == page.organisation_id);
+            total_attempts += 1;
         }
 
-        let fits = |more: &usize| {
-            let (for_organisation, for_all) = match (own + more, organisation + more) {
-                (_, 0) => (self.organisation, self.total),
-                (0, _) => (self.organisation, self.total * 3 / 4),
-                _ => (self.organisation / 2, self.total / 2),
+        let has_capacity = |extra: &usize| {
+            let (org_limit, total_limit) = match (page_attempts + extra, org_attempts + extra) {
+                (_, 0) => (self.per_organisation, self.total),
+                (0, _) => (self.per_organisation, self.total * 3 / 4),
+                _ => (self.per_organisation / 2, self.total / 2),
             };
-            organisation + more < for_organisation && total + more < for_all
+            org_attempts + extra < org_limit && total_attempts + extra < total_limit
         };
-        (0..self.page.saturating_sub(own)).take_while(fits).count()
+        (0..self.per_page.saturating_sub(page_attempts)).take_while(has_capacity).count()
     }
 }
 
@@ -48,7 +48,7 @@ impl Places {
 mod tests {
     use super::*;
 
-    const PLACES: Places = Places { page: 8, organisation: 32, total: 64 };
+    const LIMITS: DeliveryLimits = DeliveryLimits { per_page: 8, per_organisation: 32, total: 64 };
 
     fn page(organisation: u128, page: u128) -> PageKey {
         PageKey {
@@ -58,26 +58,26 @@ mod tests {
     }
 
     /// Returns the in-flight attempts when every subscriber of the given pages is unresponsive.
-    fn hanging(organisations: u128, pages: u128) -> Vec<PageKey> {
-        let mut running = Vec::new();
-        for one in (0..organisations).flat_map(|of| (0..pages).map(move |it| page(of, it))) {
-            let free = PLACES.free(one, running.iter().copied());
-            running.extend(std::iter::repeat_n(one, free));
+    fn stalled_attempts(organisations: u128, pages: u128) -> Vec<PageKey> {
+        let mut in_flight = Vec::new();
+        for key in (0..organisations).flat_map(|organisation| (0..pages).map(move |page_id| page(organisation, page_id))) {
+            let available = LIMITS.available_slots(key, in_flight.iter().copied());
+            in_flight.extend(std::iter::repeat_n(key, available));
         }
-        running
+        in_flight
     }
 
     #[test]
-    fn hanging_pages_leave_a_place_for_another_page() {
-        assert_eq!(hanging(1, 1).len(), 8);
-        assert_eq!(PLACES.free(page(0, 99), hanging(1, 1).into_iter()), 8);
-        assert_eq!(PLACES.free(page(0, 99), hanging(1, 15).into_iter()), 1);
+    fn stalled_pages_do_not_starve_other_pages() {
+        assert_eq!(stalled_attempts(1, 1).len(), 8);
+        assert_eq!(LIMITS.available_slots(page(0, 99), stalled_attempts(1, 1).into_iter()), 8);
+        assert_eq!(LIMITS.available_slots(page(0, 99), stalled_attempts(1, 15).into_iter()), 1);
     }
 
     #[test]
-    fn hanging_organisations_leave_a_place_for_another() {
-        assert_eq!(PLACES.free(page(99, 0), hanging(1, 1_000).into_iter()), 1);
-        assert_eq!(PLACES.free(page(99, 0), hanging(15, 100).into_iter()), 1);
-        assert_eq!(hanging(100, 10).len(), 64);
+    fn stalled_organisations_do_not_starve_others() {
+        assert_eq!(LIMITS.available_slots(page(99, 0), stalled_attempts(1, 1_000).into_iter()), 1);
+        assert_eq!(LIMITS.available_slots(page(99, 0), stalled_attempts(15, 100).into_iter()), 1);
+        assert_eq!(stalled_attempts(100, 10).len(), 64);
     }
 }

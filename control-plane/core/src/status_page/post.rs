@@ -1,6 +1,6 @@
 //! Status page posts, which users write about incidents and scheduled maintenance.
 
-use super::check_line;
+use super::validate_line;
 use crate::ids::StatusPostId;
 use crate::time::Timestamp;
 use crate::words::words;
@@ -8,9 +8,9 @@ use hyperverge_protocol::problem::FieldProblem;
 use serde::{Deserialize, Serialize};
 
 /// Maximum number of updates per post.
-pub const UPDATES: usize = 200;
+pub const MAX_UPDATES: usize = 200;
 /// Maximum length of an update's text.
-pub const UPDATE_CHARS: usize = 4_000;
+pub const MAX_UPDATE_CHARS: usize = 4_000;
 
 /// An announcement of an incident or of scheduled maintenance.
 #[derive(Debug, Clone, PartialEq, Eq)]
@@ -19,7 +19,7 @@ pub struct Post {
     pub kind: PostKind,
     pub title: String,
     /// Names of the affected components.
-    pub parts: Vec<String>,
+    pub components: Vec<String>,
     pub starts_at: Timestamp,
     /// The end time. Always set for maintenance, and set for an incident once it is resolved.
     pub ends_at: Option<Timestamp>,
@@ -58,42 +58,42 @@ pub struct Update {
 /// The progress of an incident or of scheduled maintenance.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub enum PostState {
-    Planned,
-    UnderWay,
-    Looking,
-    Found,
-    Watching,
-    Over,
+    Scheduled,
+    InProgress,
+    Investigating,
+    Identified,
+    Monitoring,
+    Resolved,
 }
 words!(
     /// The state of an incident or of scheduled maintenance.
     PostState,
     "state of a post",
-    Planned = "planned",
-    UnderWay = "under_way",
-    Looking = "looking",
-    Found = "found",
-    Watching = "watching",
-    Over = "over"
+    Scheduled = "planned",
+    InProgress = "under_way",
+    Investigating = "looking",
+    Identified = "found",
+    Monitoring = "watching",
+    Resolved = "over"
 );
 
 impl PostState {
     fn label(self) -> &'static str {
         match self {
-            Self::Planned => "Planned",
-            Self::UnderWay => "Under way",
-            Self::Looking => "Looking into it",
-            Self::Found => "Cause found",
-            Self::Watching => "Watching the repair",
-            Self::Over => "Over",
+            Self::Scheduled => "Planned",
+            Self::InProgress => "Under way",
+            Self::Investigating => "Looking into it",
+            Self::Identified => "Cause found",
+            Self::Monitoring => "Watching the repair",
+            Self::Resolved => "Over",
         }
     }
 
-    fn fits(self, kind: PostKind) -> bool {
+    fn is_valid_for(self, kind: PostKind) -> bool {
         match self {
-            Self::Over => true,
-            Self::Planned | Self::UnderWay => kind == PostKind::Maintenance,
-            Self::Looking | Self::Found | Self::Watching => kind == PostKind::Incident,
+            Self::Resolved => true,
+            Self::Scheduled | Self::InProgress => kind == PostKind::Maintenance,
+            Self::Investigating | Self::Identified | Self::Monitoring => kind == PostKind::Incident,
         }
     }
 }
@@ -101,9 +101,9 @@ impl PostState {
 impl Post {
     /// Marks maintenance as cancelled if it was resolved before it started.
     pub fn normalised(mut self) -> Self {
-        let (began_at, is_work) = (self.began_at(), self.kind == PostKind::Maintenance);
+        let (started_at, is_maintenance) = (self.started_at(), self.kind == PostKind::Maintenance);
         for update in &mut self.updates {
-            update.cancelled |= is_work && update.state == PostState::Over && update.at < began_at;
+            update.cancelled |= is_maintenance && update.state == PostState::Resolved && update.at < started_at;
         }
         self
     }
@@ -113,33 +113,33 @@ impl Post {
     }
 
     /// Returns the actual start time, which for maintenance may be earlier than scheduled.
-    pub fn began_at(&self) -> Timestamp {
-        let early = self.updates.iter().filter(|update| update.state == PostState::UnderWay);
-        early.map(|update| update.at).fold(self.starts_at, Timestamp::min)
+    pub fn started_at(&self) -> Timestamp {
+        let in_progress_updates = self.updates.iter().filter(|update| update.state == PostState::InProgress);
+        in_progress_updates.map(|update| update.at).fold(self.starts_at, Timestamp::min)
     }
 
     /// Returns when the incident or maintenance ended, or `None` if it hasn't ended by `now`.
-    pub fn over_at(&self, now: Timestamp) -> Option<Timestamp> {
-        let said = self.updates.iter().find(|update| update.state == PostState::Over);
-        let planned = self.ends_at.filter(|at| self.kind == PostKind::Maintenance && *at <= now);
-        said.map(|update| update.at).into_iter().chain(planned).min()
+    pub fn ended_at(&self, now: Timestamp) -> Option<Timestamp> {
+        let resolution = self.updates.iter().find(|update| update.state == PostState::Resolved);
+        let scheduled_end = self.ends_at.filter(|at| self.kind == PostKind::Maintenance && *at <= now);
+        resolution.map(|update| update.at).into_iter().chain(scheduled_end).min()
     }
 
     /// Returns `true` if the incident or maintenance is in progress at `now`.
-    pub fn is_under_way(&self, now: Timestamp) -> bool {
-        let is_early = self.updates.iter().any(|update| update.state == PostState::UnderWay);
-        self.over_at(now).is_none() && (self.starts_at <= now || is_early)
+    pub fn is_in_progress(&self, now: Timestamp) -> bool {
+        let started_manually = self.updates.iter().any(|update| update.state == PostState::InProgress);
+        self.ended_at(now).is_none() && (self.starts_at <= now || started_manually)
     }
 
     /// Returns when the post was last updated.
-    pub fn changed_at(&self) -> Timestamp {
+    pub fn updated_at(&self) -> Timestamp {
         self.updates.last().map_or(self.starts_at, |update| update.at)
     }
 
     /// Returns all validation errors.
-    pub fn check(&self) -> Vec<FieldProblem> {
+    pub fn validate(&self) -> Vec<FieldProblem> {
         let mut problems = Vec::new();
-        check_line("title", &self.title, &mut problems);
+        validate_line("title", &self.title, &mut problems);
         match (self.kind, self.ends_at) {
             (PostKind::Maintenance, None) => {
                 problems.push(FieldProblem::new("ends_at", "must be there for planned work"));
@@ -150,11 +150,11 @@ impl Post {
             _ => {}
         }
 
-        if self.updates.len() > UPDATES {
-            problems.push(FieldProblem::new("updates", format!("must be at most {UPDATES}")));
+        if self.updates.len() > MAX_UPDATES {
+            problems.push(FieldProblem::new("updates", format!("must be at most {MAX_UPDATES}")));
         }
-        for (place, update) in self.updates.iter().enumerate() {
-            problems.extend(update.check(&format!("updates[{place}]."), self.kind));
+        for (index, update) in self.updates.iter().enumerate() {
+            problems.extend(update.validate(&format!("updates[{index}]."), self.kind));
         }
         problems
     }
@@ -167,25 +167,25 @@ impl Update {
     }
 
     /// Returns all validation errors for an update on a post of the given `kind`.
-    pub fn check(&self, at: &str, kind: PostKind) -> Vec<FieldProblem> {
+    pub fn validate(&self, field_prefix: &str, kind: PostKind) -> Vec<FieldProblem> {
         let mut problems = Vec::new();
-        if !self.state.fits(kind) {
+        if !self.state.is_valid_for(kind) {
             let rule = match kind {
                 PostKind::Incident => "must be looking, found, watching or over",
                 PostKind::Maintenance => "must be planned, under_way or over",
             };
-            problems.push(FieldProblem::new(format!("{at}state"), rule));
+            problems.push(FieldProblem::new(format!("{field_prefix}state"), rule));
         }
-        if self.cancelled && (kind, self.state) != (PostKind::Maintenance, PostState::Over) {
+        if self.cancelled && (kind, self.state) != (PostKind::Maintenance, PostState::Resolved) {
             let rule = "is only for planned work, with the state over";
-            problems.push(FieldProblem::new(format!("{at}cancelled"), rule));
+            problems.push(FieldProblem::new(format!("{field_prefix}cancelled"), rule));
         }
 
-        let is_text = |c: char| !c.is_control() || matches!(c, '\n' | '\r' | '\t');
+        let is_allowed_char = |c: char| !c.is_control() || matches!(c, '\n' | '\r' | '\t');
         let length = self.text.chars().count();
-        if self.text.trim().is_empty() || length > UPDATE_CHARS || !self.text.chars().all(is_text) {
-            let rule = format!("must be 1 to {UPDATE_CHARS} characters of text");
-            problems.push(FieldProblem::new(format!("{at}text"), rule));
+        if self.text.trim().is_empty() || length > MAX_UPDATE_CHARS || !self.text.chars().all(is_allowed_char) {
+            let rule = format!("must be 1 to {MAX_UPDATE_CHARS} characters of text");
+            problems.push(FieldProblem::new(format!("{field_prefix}text"), rule));
         }
         problems
     }

@@ -1,13 +1,13 @@
 //! Derives a component's current state from the states of its monitors.
 
-use super::PartState;
+use super::ComponentState;
 use crate::correlation::{Evaluation, RegionState, RegionView, Verdict};
 use crate::incident::Incident;
 use crate::time::{TimeDelta, Timestamp};
-use crate::uptime::{MonitorPast, State};
+use crate::uptime::{MonitorHistory, State};
 
 /// How long an outage must last before its component is shown as disrupted.
-const DISRUPTED_MS: TimeDelta = TimeDelta::from_mins(2);
+const DISRUPTION_DELAY: TimeDelta = TimeDelta::from_mins(2);
 
 /// The monitor data needed to render a status page.
 #[derive(Debug, Clone)]
@@ -20,50 +20,50 @@ pub struct MonitorFacts {
     pub is_deleted: bool,
     /// The state of each region. Only loaded if the monitor is failing or has an open incident.
     pub evaluation: Option<Evaluation>,
-    pub incidents: Vec<Incident>,
-    pub past: MonitorPast,
+    pub open_incidents: Vec<Incident>,
+    pub history: MonitorHistory,
 }
 
 /// Returns the state of a component. `has_missing_monitor` is set if the component refers to a
 /// monitor that doesn't exist.
-pub(super) fn part_state(monitors: &[&MonitorFacts], has_lost: bool, now: Timestamp) -> PartState {
-    let states = Vec::from_iter(monitors.iter().map(|monitor| monitor.state(now)));
+pub(super) fn component_state(monitors: &[&MonitorFacts], has_missing_monitor: bool, now: Timestamp) -> ComponentState {
+    let states = Vec::from_iter(monitors.iter().map(|monitor| monitor.public_state(now)));
     match states.iter().max() {
-        Some(State::Down) => PartState::Disrupted,
-        Some(State::Degraded) => PartState::Degraded,
-        Some(State::Unresolved) => PartState::Unknown,
-        _ if states.contains(&State::Maintenance) => PartState::Maintenance,
+        Some(State::Down) => ComponentState::Disrupted,
+        Some(State::Degraded) => ComponentState::Degraded,
+        Some(State::Unresolved) => ComponentState::Unknown,
+        _ if states.contains(&State::Maintenance) => ComponentState::Maintenance,
         // A component with no monitors is up unless its state is set manually.
-        Some(State::Up) | None if !has_lost => PartState::Up,
-        _ => PartState::Unknown,
+        Some(State::Up) | None if !has_missing_monitor => ComponentState::Up,
+        _ => ComponentState::Unknown,
     }
 }
 
 impl MonitorFacts {
     /// Returns the state shown to visitors. `Degraded` means that some checks, addresses or regions
     /// are failing. Other warnings aren't shown publicly.
-    fn state(&self, now: Timestamp) -> State {
+    fn public_state(&self, now: Timestamp) -> State {
         if self.is_paused {
             return State::Unchecked;
         }
-        if self.past.maintenance.iter().any(|window| window.contains(&now)) {
+        if self.history.maintenance.iter().any(|window| window.contains(&now)) {
             return State::Maintenance;
         }
 
-        let state = match (self.verdict, self.past.record.at(now)) {
+        let state = match (self.verdict, self.history.verdicts.state_at(now)) {
             (Verdict::Down, _) => self.outage_state(now),
             (Verdict::Unknown, _) | (_, State::Unknown | State::Unresolved) => State::Unknown,
             (Verdict::Up | Verdict::Degraded, _) => State::Up,
         };
 
         let Some(evaluation) = &self.evaluation else { return state };
-        let is_unproven = self.verdict != Verdict::Down
-            && self.incidents.iter().any(|it| it.is_visible() && it.proof(evaluation).is_none());
-        let fails = |it: &RegionView| matches!(it.state, RegionState::Down | RegionState::Degraded);
+        let is_recovery_unproven = self.verdict != Verdict::Down
+            && self.open_incidents.iter().any(|incident| incident.is_visible() && incident.recovery_proof(evaluation).is_none());
+        let is_failing = |region: &RegionView| matches!(region.state, RegionState::Down | RegionState::Degraded);
         match state {
-            _ if evaluation.is_partial() => state.max(State::Degraded),
-            State::Up if is_unproven && evaluation.regions.iter().any(fails) => State::Degraded,
-            _ if is_unproven => State::Unresolved,
+            _ if evaluation.is_partial_failure() => state.max(State::Degraded),
+            State::Up if is_recovery_unproven && evaluation.regions.iter().any(is_failing) => State::Degraded,
+            _ if is_recovery_unproven => State::Unresolved,
             // Prefer the fresh evaluation, because the stored verdict persists while an edit
             // restarts the checks.
             State::Up if evaluation.verdict == Verdict::Unknown => State::Unknown,
@@ -74,16 +74,16 @@ impl MonitorFacts {
     /// Returns the state to show while the monitor is down. A recent outage keeps the pre-incident
     /// state, unless it has continued past the end of a maintenance window.
     fn outage_state(&self, now: Timestamp) -> State {
-        let outages = self.incidents.iter().filter(|it| it.verdict == Verdict::Down);
-        let start = outages.map(|it| it.started_at).fold(self.since, Timestamp::min);
-        let recorded = self.past.record.outages(start - TimeDelta::MILLISECOND..start).next();
+        let outages = self.open_incidents.iter().filter(|incident| incident.verdict == Verdict::Down);
+        let start = outages.map(|incident| incident.started_at).fold(self.since, Timestamp::min);
+        let recorded = self.history.verdicts.outages(start - TimeDelta::MILLISECOND..start).next();
         let start = recorded.map_or(start, |outage| outage.start);
 
-        if self.past.maintenance.iter().any(|window| (start..=now).contains(&window.end)) {
+        if self.history.maintenance.iter().any(|window| (start..=now).contains(&window.end)) {
             return State::Down;
         }
-        match self.past.record.at(start - TimeDelta::MILLISECOND) {
-            before if before < State::Unresolved && now - start < DISRUPTED_MS => before,
+        match self.history.verdicts.state_at(start - TimeDelta::MILLISECOND) {
+            previous if previous < State::Unresolved && now - start < DISRUPTION_DELAY => previous,
             _ => State::Down,
         }
     }

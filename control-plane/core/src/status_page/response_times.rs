@@ -1,7 +1,7 @@
 //! The response times shown on a status page. Regions are identified only by labels that the page's
 //! owner chooses.
 
-use super::check_line;
+use super::validate_line;
 use crate::time::Micros;
 use hyperverge_protocol::names::slugs;
 use hyperverge_protocol::problem::FieldProblem;
@@ -9,9 +9,9 @@ use serde::{Deserialize, Serialize};
 use std::collections::{BTreeMap, BTreeSet};
 
 /// Maximum number of regions for which a page shows response times.
-const REGIONS: usize = 8;
+const MAX_REGIONS: usize = 8;
 /// Maximum number of components for which a page shows response times.
-pub const TIMED_PARTS: usize = 20;
+pub const MAX_CHARTED_COMPONENTS: usize = 20;
 
 /// A region whose response times are shown on a status page.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
@@ -28,35 +28,35 @@ pub struct PublicRegion {
 }
 
 /// Per-region response times, keyed by component name.
-pub type ResponseTimes = BTreeMap<String, Vec<RegionTimes>>;
+pub type ResponseTimes = BTreeMap<String, Vec<RegionResponseTimes>>;
 
 /// A component's response times in one region over the last 24 hours.
 #[derive(Debug, Clone, PartialEq, Eq)]
-pub struct RegionTimes {
+pub struct RegionResponseTimes {
     pub label: String,
     /// Median response time of the successful checks in each half hour, in microseconds.
-    pub half_hours: Vec<Option<Micros>>,
+    pub half_hour_medians: Vec<Option<Micros>>,
 }
 
-impl RegionTimes {
+impl RegionResponseTimes {
     /// Returns the median of the half-hourly values, in microseconds.
     pub fn median(&self) -> Option<Micros> {
-        let mut known: Vec<Micros> = self.half_hours.iter().flatten().copied().collect();
-        known.sort_unstable();
-        known.get(known.len() / 2).copied()
+        let mut sorted: Vec<Micros> = self.half_hour_medians.iter().flatten().copied().collect();
+        sorted.sort_unstable();
+        sorted.get(sorted.len() / 2).copied()
     }
 }
 
-pub(super) fn check(regions: &[PublicRegion], problems: &mut Vec<FieldProblem>) {
-    if regions.len() > REGIONS {
-        problems.push(FieldProblem::new("response_times", format!("must be at most {REGIONS}")));
+pub(super) fn validate(regions: &[PublicRegion], problems: &mut Vec<FieldProblem>) {
+    if regions.len() > MAX_REGIONS {
+        problems.push(FieldProblem::new("response_times", format!("must be at most {MAX_REGIONS}")));
     }
     let (mut names, mut labels) = (BTreeSet::new(), BTreeSet::new());
-    for (place, one) in regions.iter().enumerate().take(REGIONS) {
-        let field = |name: &str| format!("response_times[{place}].{name}");
-        check_line(&field("label"), &one.label, problems);
+    for (index, entry) in regions.iter().enumerate().take(MAX_REGIONS) {
+        let field = |name: &str| format!("response_times[{index}].{name}");
+        validate_line(&field("label"), &entry.label, problems);
         for (name, is_new) in
-            [("region", names.insert(&one.region)), ("label", labels.insert(&one.label))]
+            [("region", names.insert(&entry.region)), ("label", labels.insert(&entry.label))]
         {
             if !is_new {
                 problems.push(FieldProblem::new(field(name), "is in the list twice"));

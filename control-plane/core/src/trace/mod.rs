@@ -5,7 +5,7 @@
 
 mod plan;
 
-pub use plan::{CONNECT_FAILURES, KnownTrace, is_by_tcp, is_connect_failure, is_needed, serves};
+pub use plan::{CONNECT_FAILURES, ExistingTrace, uses_tcp, is_connect_failure, needs_trace, is_reusable};
 
 use hyperverge_protocol::limits::{MAX_MESSAGE_BYTES, MAX_TRACE_HOPS};
 use hyperverge_protocol::wire::{self, TraceAnswer, TraceEnd};
@@ -15,7 +15,7 @@ use std::net::IpAddr;
 /// The outcome of a traceroute.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(rename_all = "snake_case")]
-pub enum PathEnd {
+pub enum TraceOutcome {
     /// The agent hasn't responded yet.
     Pending,
     Connected,
@@ -36,34 +36,34 @@ pub struct Hop {
 
 /// The network route from an agent to an address.
 #[derive(Debug, Clone, PartialEq, Eq)]
-pub struct Path {
+pub struct NetworkPath {
     /// The hops, starting with the one nearest to the agent.
     pub hops: Vec<Hop>,
-    pub end: PathEnd,
+    pub outcome: TraceOutcome,
     /// The reason that no traceroute was run, if the outcome is `NotTraced`.
     message: String,
 }
 
-impl Path {
+impl NetworkPath {
     pub fn pending() -> Self {
-        Self { hops: Vec::new(), end: PathEnd::Pending, message: String::new() }
+        Self { hops: Vec::new(), outcome: TraceOutcome::Pending, message: String::new() }
     }
 
-    pub fn not_traced(why: &str) -> Self {
-        Self { hops: Vec::new(), end: PathEnd::NotTraced, message: why.to_owned() }
+    pub fn not_traced(reason: &str) -> Self {
+        Self { hops: Vec::new(), outcome: TraceOutcome::NotTraced, message: reason.to_owned() }
     }
 
     /// Converts an agent's response, truncating it to the size limits and dropping invalid
     /// addresses.
-    pub fn from_wire(answer: &TraceAnswer) -> Self {
-        let end = match answer.end() {
-            TraceEnd::Connected => PathEnd::Connected,
-            TraceEnd::Refused => PathEnd::Refused,
-            TraceEnd::Unreachable => PathEnd::Unreachable,
-            TraceEnd::NoAnswer => PathEnd::NoAnswer,
+    pub fn from_wire(response: &TraceAnswer) -> Self {
+        let outcome = match response.end() {
+            TraceEnd::Connected => TraceOutcome::Connected,
+            TraceEnd::Refused => TraceOutcome::Refused,
+            TraceEnd::Unreachable => TraceOutcome::Unreachable,
+            TraceEnd::NoAnswer => TraceOutcome::NoAnswer,
             TraceEnd::Unspecified => return Self::not_traced("the agent's answer cannot be read"),
             TraceEnd::NotTraced => {
-                let message = &answer.message;
+                let message = &response.message;
                 return Self::not_traced(&message[..message.floor_char_boundary(MAX_MESSAGE_BYTES)]);
             }
         };
@@ -72,18 +72,18 @@ impl Path {
             address: hop.address.parse().ok(),
             round_trip_us: hop.round_trip_us,
         };
-        let hops = answer.hops.iter().take(MAX_TRACE_HOPS.into()).map(hop).collect();
-        Self { hops, end, message: String::new() }
+        let hops = response.hops.iter().take(MAX_TRACE_HOPS.into()).map(hop).collect();
+        Self { hops, outcome, message: String::new() }
     }
 
     /// Converts the path to the protobuf message that is used for storage.
     pub fn to_wire(&self) -> TraceAnswer {
-        let end = match self.end {
-            PathEnd::Connected => TraceEnd::Connected,
-            PathEnd::Refused => TraceEnd::Refused,
-            PathEnd::Unreachable => TraceEnd::Unreachable,
-            PathEnd::NoAnswer => TraceEnd::NoAnswer,
-            PathEnd::Pending | PathEnd::NotTraced => TraceEnd::NotTraced,
+        let end = match self.outcome {
+            TraceOutcome::Connected => TraceEnd::Connected,
+            TraceOutcome::Refused => TraceEnd::Refused,
+            TraceOutcome::Unreachable => TraceEnd::Unreachable,
+            TraceOutcome::NoAnswer => TraceEnd::NoAnswer,
+            TraceOutcome::Pending | TraceOutcome::NotTraced => TraceEnd::NotTraced,
         };
 
         let hop = |hop: &Hop| wire::Hop {
@@ -97,10 +97,10 @@ impl Path {
     /// Returns the last router that replied, excluding the target, with its 1-based hop number.
     /// Returns `None` if the traceroute connected.
     pub fn last_router(&self) -> Option<(usize, Hop)> {
-        let routers = match self.end {
-            PathEnd::NoAnswer | PathEnd::Unreachable => &self.hops[..],
-            PathEnd::Refused => self.hops.split_last()?.1,
-            PathEnd::Pending | PathEnd::Connected | PathEnd::NotTraced => return None,
+        let routers = match self.outcome {
+            TraceOutcome::NoAnswer | TraceOutcome::Unreachable => &self.hops[..],
+            TraceOutcome::Refused => self.hops.split_last()?.1,
+            TraceOutcome::Pending | TraceOutcome::Connected | TraceOutcome::NotTraced => return None,
         };
         let index = routers.iter().rposition(|hop| hop.round_trip_us.is_some())?;
         Some((index + 1, routers[index]))
@@ -112,23 +112,23 @@ impl Path {
             Some(address) => format!("{address} (hop {number})"),
             None => format!("hop {number} (address hidden)"),
         });
-        let hops = self.hops.len();
+        let hop_count = self.hops.len();
 
-        match (self.end, router) {
-            (PathEnd::Pending, _) => "The agent has not answered yet".to_owned(),
-            (PathEnd::NotTraced, _) => format!("Not traced: {}", self.message),
-            (PathEnd::Connected, _) => format!("Connected at hop {hops}"),
-            (PathEnd::Refused, None) => format!("Refused at hop {hops}"),
-            (PathEnd::Refused, Some(router)) => {
-                format!("Refused at hop {hops}. The last router that answered is {router}")
+        match (self.outcome, router) {
+            (TraceOutcome::Pending, _) => "The agent has not answered yet".to_owned(),
+            (TraceOutcome::NotTraced, _) => format!("Not traced: {}", self.message),
+            (TraceOutcome::Connected, _) => format!("Connected at hop {hop_count}"),
+            (TraceOutcome::Refused, None) => format!("Refused at hop {hop_count}"),
+            (TraceOutcome::Refused, Some(router)) => {
+                format!("Refused at hop {hop_count}. The last router that answered is {router}")
             }
-            (PathEnd::Unreachable, Some(router)) => format!(
+            (TraceOutcome::Unreachable, Some(router)) => format!(
                 "The last router that answered is {router}. It reports the target as unreachable"
             ),
-            (PathEnd::NoAnswer, Some(router)) => {
+            (TraceOutcome::NoAnswer, Some(router)) => {
                 format!("The last router that answered is {router}")
             }
-            (PathEnd::NoAnswer | PathEnd::Unreachable, None) => {
+            (TraceOutcome::NoAnswer | TraceOutcome::Unreachable, None) => {
                 "Neither the target nor a router answered".to_owned()
             }
         }

@@ -1,7 +1,7 @@
 //! Decides when a region runs a traceroute. Routers only reply to a few in quick succession, so
 //! traceroutes are used sparingly.
 
-use super::PathEnd;
+use super::TraceOutcome;
 use hyperverge_protocol::monitor::{DnsTransport, HttpVersion, Kind, MonitorSpec};
 
 /// Failure reasons that mean a check couldn't connect.
@@ -10,13 +10,13 @@ pub const CONNECT_FAILURES: [&str; 5] =
 
 /// Maximum number of traceroutes per region and incident. A limit is needed because a host name may
 /// resolve to a new address on every check.
-const REGION_TRACES: usize = 4;
+const MAX_TRACES_PER_REGION: usize = 4;
 
 /// A traceroute that was already requested from a region for an incident.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
-pub struct KnownTrace<'a> {
+pub struct ExistingTrace<'a> {
     pub address: &'a str,
-    pub end: PathEnd,
+    pub outcome: TraceOutcome,
 }
 
 pub fn is_connect_failure(reason: Option<&str>) -> bool {
@@ -25,7 +25,7 @@ pub fn is_connect_failure(reason: Option<&str>) -> bool {
 
 /// Returns `true` if the monitor connects over TCP, so that a traceroute takes the same route as
 /// its checks.
-pub fn is_by_tcp(spec: &MonitorSpec) -> bool {
+pub fn uses_tcp(spec: &MonitorSpec) -> bool {
     match spec.kind {
         Kind::Icmp | Kind::Ntp | Kind::Udp | Kind::Domain | Kind::Heartbeat => false,
         Kind::Dns => !matches!(spec.dns.transport, DnsTransport::Udp | DnsTransport::Quic),
@@ -40,20 +40,20 @@ pub fn is_by_tcp(spec: &MonitorSpec) -> bool {
 /// |---|---|
 /// | Can connect | One, for comparison |
 /// | Can't connect | One per address, and a second if the first still connected |
-pub fn is_needed(known: &[KnownTrace<'_>], address: &str, is_failing: bool) -> bool {
+pub fn needs_trace(existing: &[ExistingTrace<'_>], address: &str, is_failing: bool) -> bool {
     if !is_failing {
-        return known.is_empty();
+        return existing.is_empty();
     }
-    let ends: Vec<_> = known.iter().filter(|it| it.address == address).map(|it| it.end).collect();
-    known.len() < REGION_TRACES && matches!(ends[..], [] | [PathEnd::Connected])
+    let outcomes: Vec<_> = existing.iter().filter(|trace| trace.address == address).map(|trace| trace.outcome).collect();
+    existing.len() < MAX_TRACES_PER_REGION && matches!(outcomes[..], [] | [TraceOutcome::Connected])
 }
 
 /// Returns `true` if a recent traceroute from the same agent to the same address can be reused. A
 /// traceroute that contradicts the check must predate the change in reachability.
-pub fn serves(end: PathEnd, is_failing: bool) -> bool {
-    match end {
-        PathEnd::Pending | PathEnd::NotTraced => true,
-        PathEnd::Connected => !is_failing,
-        PathEnd::Refused | PathEnd::Unreachable | PathEnd::NoAnswer => is_failing,
+pub fn is_reusable(outcome: TraceOutcome, is_failing: bool) -> bool {
+    match outcome {
+        TraceOutcome::Pending | TraceOutcome::NotTraced => true,
+        TraceOutcome::Connected => !is_failing,
+        TraceOutcome::Refused | TraceOutcome::Unreachable | TraceOutcome::NoAnswer => is_failing,
     }
 }

@@ -6,61 +6,61 @@ use hyperverge_protocol::outcome::Reason;
 
 /// Builds a path from space-separated hops, where `*` is a hop that didn't reply and `?` is a
 /// hidden address.
-fn path(hops: &str, end: TraceEnd) -> Path {
+fn parse_path(hops: &str, end: TraceEnd) -> NetworkPath {
     let hop =
-        |word: &str| wire::Hop { address: word.into(), round_trip_us: (word != "*").then_some(9) };
+        |token: &str| wire::Hop { address: token.into(), round_trip_us: (token != "*").then_some(9) };
     let hops = hops.split_whitespace().map(hop).collect();
-    Path::from_wire(&TraceAnswer { hops, end: end.into(), ..TraceAnswer::default() })
+    NetworkPath::from_wire(&TraceAnswer { hops, end: end.into(), ..TraceAnswer::default() })
 }
 
 #[test]
-fn summary_names_the_last_router_and_never_the_target() {
-    let last = "The last router that answered is";
-    for (hops, end, words) in [
-        ("::1 * ::3", TraceEnd::NoAnswer, format!("{last} ::3 (hop 3)")),
-        ("::1 ?", TraceEnd::NoAnswer, format!("{last} hop 2 (address hidden)")),
-        ("::1 * ::9", TraceEnd::Refused, format!("Refused at hop 3. {last} ::1 (hop 1)")),
+fn summary_names_last_router_not_target() {
+    let prefix = "The last router that answered is";
+    for (hops, end, expected) in [
+        ("::1 * ::3", TraceEnd::NoAnswer, format!("{prefix} ::3 (hop 3)")),
+        ("::1 ?", TraceEnd::NoAnswer, format!("{prefix} hop 2 (address hidden)")),
+        ("::1 * ::9", TraceEnd::Refused, format!("Refused at hop 3. {prefix} ::1 (hop 1)")),
         ("::9", TraceEnd::Refused, "Refused at hop 1".into()),
         ("::1 * ::9", TraceEnd::Connected, "Connected at hop 3".into()),
         ("", TraceEnd::NoAnswer, "Neither the target nor a router answered".into()),
     ] {
-        let path = path(hops, end);
-        assert_eq!(path.summary(), words);
-        assert_eq!(Path::from_wire(&path.to_wire()), path);
+        let path = parse_path(hops, end);
+        assert_eq!(path.summary(), expected);
+        assert_eq!(NetworkPath::from_wire(&path.to_wire()), path);
     }
 }
 
 #[test]
-fn oversized_answer_is_cut() {
-    assert_eq!(path(&"::1 ".repeat(500), TraceEnd::NoAnswer).hops.len(), 30);
+fn oversized_response_is_truncated() {
+    assert_eq!(parse_path(&"::1 ".repeat(500), TraceEnd::NoAnswer).hops.len(), 30);
     let (end, message) = (TraceEnd::NotTraced.into(), "€".repeat(9_000));
-    let path = Path::from_wire(&TraceAnswer { end, message, ..TraceAnswer::default() });
+    let path = NetworkPath::from_wire(&TraceAnswer { end, message, ..TraceAnswer::default() });
     assert!(path.summary().len() < 600);
 }
 
 #[test]
-fn region_traces_each_address_once_unless_it_fails_later() {
-    let known = |address, end| KnownTrace { address, end };
-    let (good, bad) = (known("a", PathEnd::Connected), known("a", PathEnd::NoAnswer));
+fn address_is_retraced_only_after_new_failure() {
+    let existing = |address, outcome| ExistingTrace { address, outcome };
+    let (connected, timed_out) = (existing("a", TraceOutcome::Connected), existing("a", TraceOutcome::NoAnswer));
     for (traces, address, is_failing, needed) in [
         (vec![], "a", false, true),
-        (vec![good], "b", false, false),
-        (vec![good], "a", true, true),
-        (vec![good, good], "a", true, false),
-        (vec![bad], "a", true, false),
-        (vec![known("a", PathEnd::Pending)], "a", true, false),
-        (vec![bad], "b", true, true),
-        (vec![bad; 4], "b", true, false),
+        (vec![connected], "b", false, false),
+        (vec![connected], "a", true, true),
+        (vec![connected, connected], "a", true, false),
+        (vec![timed_out], "a", true, false),
+        (vec![existing("a", TraceOutcome::Pending)], "a", true, false),
+        (vec![timed_out], "b", true, true),
+        (vec![timed_out; 4], "b", true, false),
     ] {
-        assert_eq!(is_needed(&traces, address, is_failing), needed, "{traces:?} {address}");
+        assert_eq!(needs_trace(&traces, address, is_failing), needed, "{traces:?} {address}");
     }
-    assert!(serves(PathEnd::NoAnswer, true) && !serves(PathEnd::Connected, true));
+    assert!(is_reusable(TraceOutcome::NoAnswer, true) && !is_reusable(TraceOutcome::Connected, true));
 }
 
 #[test]
 fn only_failed_tcp_connections_are_traced() {
-    assert!(CONNECT_FAILURES.iter().all(|word| Reason::parse(word).is_some()));
-    for (rest, by_tcp) in [
+    assert!(CONNECT_FAILURES.iter().all(|reason| Reason::parse(reason).is_some()));
+    for (fields, expected) in [
         (r#""target": "https://a.example""#, true),
         (r#""target": "https://a.example", "http": {"version": "3"}"#, false),
         (r#""target": "a.example", "kind": "icmp""#, false),
@@ -68,7 +68,7 @@ fn only_failed_tcp_connections_are_traced() {
         (r#""target": "a.example", "kind": "dns", "dns": {"transport": "tcp"}"#, true),
     ] {
         let spec =
-            MonitorSpec::from_json(format!(r#"{{"name": "a", {rest}}}"#).as_bytes()).unwrap();
-        assert_eq!(is_by_tcp(&spec), by_tcp, "{rest}");
+            MonitorSpec::from_json(format!(r#"{{"name": "a", {fields}}}"#).as_bytes()).unwrap();
+        assert_eq!(uses_tcp(&spec), expected, "{fields}");
     }
 }

@@ -2,7 +2,7 @@
 
 mod base_url;
 
-pub use base_url::move_monitor;
+pub use base_url::retarget_monitor;
 
 use crate::correlation::Verdict;
 use hyperverge_protocol::monitor::Quorum;
@@ -10,19 +10,19 @@ use hyperverge_protocol::outcome::Outcome;
 
 /// Returns the verdict that the monitor would have if its checks kept producing the `observed`
 /// outcomes. `region_count` includes regions that didn't respond.
-pub fn verdict(quorum: Quorum, regions: u32, seen: &[Outcome]) -> Verdict {
-    let needed = quorum.votes(regions);
+pub fn predict_verdict(quorum: Quorum, region_count: u32, observed: &[Outcome]) -> Verdict {
+    let required_votes = quorum.votes(region_count);
     let count = |outcomes: &[Outcome]| {
-        let those = seen.iter().filter(|outcome| outcomes.contains(outcome));
-        u32::try_from(those.count()).unwrap_or(u32::MAX)
+        let matching = observed.iter().filter(|outcome| outcomes.contains(outcome));
+        u32::try_from(matching.count()).unwrap_or(u32::MAX)
     };
 
-    let bad = count(&[Outcome::Fail, Outcome::Degraded]);
-    if count(&[Outcome::Fail]) >= needed {
+    let unhealthy = count(&[Outcome::Fail, Outcome::Degraded]);
+    if count(&[Outcome::Fail]) >= required_votes {
         Verdict::Down
-    } else if bad >= needed {
+    } else if unhealthy >= required_votes {
         Verdict::Degraded
-    } else if count(&[Outcome::Ok]) + bad >= needed {
+    } else if count(&[Outcome::Ok]) + unhealthy >= required_votes {
         Verdict::Up
     } else {
         Verdict::Unknown
@@ -35,8 +35,8 @@ mod tests {
     use Outcome::{Degraded, Fail, Ok, Unsupported};
 
     #[test]
-    fn as_many_regions_as_the_quorum_asks_for_decide() {
-        let majority = |seen: &[Outcome]| verdict(Quorum::Majority, 3, seen);
+    fn verdict_requires_quorum_of_regions() {
+        let majority = |outcomes: &[Outcome]| predict_verdict(Quorum::Majority, 3, outcomes);
         assert_eq!(majority(&[Fail, Fail, Ok]), Verdict::Down);
         assert_eq!(majority(&[Fail, Degraded, Ok]), Verdict::Degraded);
         assert_eq!(majority(&[Fail, Ok, Ok]), Verdict::Up);
@@ -46,7 +46,7 @@ mod tests {
             Verdict::Unknown,
             "two of three have to say something"
         );
-        assert_eq!(verdict(Quorum::Any, 3, &[Fail, Ok, Ok]), Verdict::Down);
-        assert_eq!(verdict(Quorum::All, 0, &[]), Verdict::Unknown);
+        assert_eq!(predict_verdict(Quorum::Any, 3, &[Fail, Ok, Ok]), Verdict::Down);
+        assert_eq!(predict_verdict(Quorum::All, 0, &[]), Verdict::Unknown);
     }
 }

@@ -9,25 +9,25 @@ use std::ops::Range;
 
 /// Describes the gaps in a monitor's verdict history. The default value has no gaps.
 #[derive(Debug, Clone, Default)]
-pub struct RecordMark {
+pub struct HistoryCoverage {
     /// The latest time up to which any of the monitor's agents has reported.
     pub reported_through: Option<Timestamp>,
     /// Periods when no gateway was running, whose results aren't in the history yet.
-    pub absences: Vec<Range<Timestamp>>,
+    pub gateway_outages: Vec<Range<Timestamp>>,
     /// When a heartbeat monitor's next evaluation was due, if that evaluation is overdue.
     pub overdue_at: Option<Timestamp>,
-    pub stale_after_ms: TimeDelta,
+    pub stale_after: TimeDelta,
 }
 
-impl RecordMark {
+impl HistoryCoverage {
     /// Builds a timeline from stored verdict changes, marking periods without fresh results as
     /// unknown.
     pub fn timeline(&self, changes: &[VerdictChange]) -> Timeline {
         let gaps =
-            self.absences.iter().cloned().chain(self.reported_through.map(|at| at..Timestamp::MAX));
-        let stale = gaps.map(|gap| gap.start.saturating_add(self.stale_after_ms)..gap.end);
-        let unseen = Vec::from_iter(stale.chain(self.overdue_at.map(|at| at..Timestamp::MAX)));
-        Timeline::of(changes).covered(&unseen, State::Unknown).with_unresolved()
+            self.gateway_outages.iter().cloned().chain(self.reported_through.map(|at| at..Timestamp::MAX));
+        let stale = gaps.map(|gap| gap.start.saturating_add(self.stale_after)..gap.end);
+        let unobserved = Vec::from_iter(stale.chain(self.overdue_at.map(|at| at..Timestamp::MAX)));
+        Timeline::from_verdicts(changes).overlay(&unobserved, State::Unknown).with_unresolved()
     }
 }
 
@@ -38,18 +38,18 @@ mod tests {
     use crate::time::units::{ms, ts};
 
     #[test]
-    fn verdict_counts_only_while_its_last_result_is_fresh() {
+    fn verdict_expires_when_results_go_stale() {
         let changes = [(ts(0), Some(Verdict::Up)), (ts(500), Some(Verdict::Down))];
-        let absences = vec![ts(100)..ts(300), ts(400)..ts(405)];
-        let mark = RecordMark {
+        let gateway_outages = vec![ts(100)..ts(300), ts(400)..ts(405)];
+        let coverage = HistoryCoverage {
             reported_through: Some(ts(600)),
-            absences,
-            stale_after_ms: ms(10),
-            ..RecordMark::default()
+            gateway_outages,
+            stale_after: ms(10),
+            ..HistoryCoverage::default()
         };
-        let timeline = mark.timeline(&changes);
-        let time = timeline.spent(ts(0)..ts(1_000));
+        let timeline = coverage.timeline(&changes);
+        let time = timeline.time_spent(ts(0)..ts(1_000));
         assert_eq!((time.up, time.down, time.unknown), (ms(310), ms(110), ms(580)));
-        assert_eq!([200, 700].map(|at| timeline.at(ts(at))), [State::Unknown, State::Unresolved]);
+        assert_eq!([200, 700].map(|at| timeline.state_at(ts(at))), [State::Unknown, State::Unresolved]);
     }
 }

@@ -7,8 +7,8 @@ mod mark;
 mod past;
 mod timeline;
 
-pub use mark::RecordMark;
-pub use past::{CorrectionKind, ManualCorrection, MonitorPast, OutageIncident};
+pub use mark::HistoryCoverage;
+pub use past::{CorrectionKind, ManualCorrection, MonitorHistory, OutageIncident};
 pub use timeline::{State, StateCounts, Timeline};
 
 use crate::correlation::Verdict;
@@ -33,17 +33,17 @@ pub struct TimeSpent {
 
 impl TimeSpent {
     /// Returns the time with a known verdict, which is the denominator of the uptime.
-    pub fn known(&self) -> TimeDelta {
+    pub fn known_time(&self) -> TimeDelta {
         self.up + self.degraded + self.down
     }
 
     /// Returns the fraction of known time during which the monitor was not down, rounded down to
     /// six decimal places. Returns `None` if there is no known time.
     pub fn uptime(&self) -> Option<f64> {
-        let (good, known) = (self.up + self.degraded, self.known());
+        let (available, known) = (self.up + self.degraded, self.known_time());
         // Use integer division, so that the result is exactly 1 only if there was no downtime.
         (known > TimeDelta::ZERO).then(|| {
-            (i128::from(good.as_millis()) * 1_000_000 / i128::from(known.as_millis())) as f64 / 1e6
+            (i128::from(available.as_millis()) * 1_000_000 / i128::from(known.as_millis())) as f64 / 1e6
         })
     }
 }
@@ -60,26 +60,26 @@ impl AddAssign for TimeSpent {
 }
 
 /// Returns the intersection of two ranges, which may be empty.
-pub fn overlap(one: &Range<Timestamp>, other: &Range<Timestamp>) -> Range<Timestamp> {
-    one.start.max(other.start)..one.end.min(other.end)
+pub fn intersection(a: &Range<Timestamp>, b: &Range<Timestamp>) -> Range<Timestamp> {
+    a.start.max(b.start)..a.end.min(b.end)
 }
 
 /// Sorts `ranges` and merges any that overlap or touch.
-pub fn joined(mut windows: Vec<Range<Timestamp>>) -> Vec<Range<Timestamp>> {
-    windows.sort_by_key(|window| window.start);
-    let mut joined: Vec<Range<Timestamp>> = Vec::new();
-    for window in windows.into_iter().filter(|window| window.start < window.end) {
-        match joined.last_mut().filter(|last| window.start <= last.end) {
-            Some(last) => last.end = last.end.max(window.end),
-            None => joined.push(window),
+pub fn merge_ranges(mut ranges: Vec<Range<Timestamp>>) -> Vec<Range<Timestamp>> {
+    ranges.sort_by_key(|range| range.start);
+    let mut merged: Vec<Range<Timestamp>> = Vec::new();
+    for range in ranges.into_iter().filter(|range| range.start < range.end) {
+        match merged.last_mut().filter(|last| range.start <= last.end) {
+            Some(last) => last.end = last.end.max(range.end),
+            None => merged.push(range),
         }
     }
-    joined
+    merged
 }
 
 /// An incident that predates the stored verdict history.
 #[derive(Debug, Clone, PartialEq, Eq)]
-pub struct PastIncident {
+pub struct LegacyIncident {
     pub started_at: Timestamp,
     /// The verdicts on the incident's timeline, in chronological order.
     pub verdicts: Vec<(Timestamp, Verdict)>,
@@ -90,7 +90,7 @@ pub struct PastIncident {
 ///
 /// `monitored` lists the periods with results, in chronological order. The monitor is assumed to
 /// have been up outside incidents.
-pub fn rebuild(watched: &[Range<Timestamp>], incidents: &[PastIncident]) -> Vec<VerdictChange> {
+pub fn reconstruct_changes(monitored: &[Range<Timestamp>], incidents: &[LegacyIncident]) -> Vec<VerdictChange> {
     let mut verdicts: Vec<(Timestamp, Verdict)> = Vec::new();
     for incident in incidents {
         // Backdate the first event's verdict to the start of the incident.
@@ -101,13 +101,13 @@ pub fn rebuild(watched: &[Range<Timestamp>], incidents: &[PastIncident]) -> Vec<
     verdicts.sort_by_key(|(at, _)| *at);
 
     let mut changes: Vec<VerdictChange> = Vec::new();
-    for time in watched {
-        let begun = verdicts.partition_point(|(at, _)| *at <= time.start);
-        let before = begun.checked_sub(1).map_or(Verdict::Up, |last| verdicts[last].1);
-        changes.push((time.start, Some(before)));
-        let within = verdicts[begun..].iter().take_while(|(at, _)| *at < time.end);
-        changes.extend(within.map(|(at, verdict)| (*at, Some(*verdict))));
-        changes.push((time.end, None));
+    for period in monitored {
+        let first_index = verdicts.partition_point(|(at, _)| *at <= period.start);
+        let initial_verdict = first_index.checked_sub(1).map_or(Verdict::Up, |last| verdicts[last].1);
+        changes.push((period.start, Some(initial_verdict)));
+        let in_period = verdicts[first_index..].iter().take_while(|(at, _)| *at < period.end);
+        changes.extend(in_period.map(|(at, verdict)| (*at, Some(*verdict))));
+        changes.push((period.end, None));
     }
     changes.dedup_by_key(|(_, verdict)| *verdict);
     changes

@@ -47,29 +47,29 @@ pub struct OutageIncident {
 
 /// The data from which a monitor's uptime is calculated.
 #[derive(Debug, Clone, Default)]
-pub struct MonitorPast {
-    pub record: Timeline,
+pub struct MonitorHistory {
+    pub verdicts: Timeline,
     pub maintenance: Vec<Range<Timestamp>>,
     /// Manual corrections, sorted by start time.
     pub corrections: Vec<ManualCorrection>,
 }
 
-impl MonitorPast {
+impl MonitorHistory {
     /// Returns the verdict timeline with maintenance windows applied.
-    pub fn measured(&self) -> Timeline {
-        self.record.covered(&self.maintenance, State::Maintenance)
+    pub fn measured_timeline(&self) -> Timeline {
+        self.verdicts.overlay(&self.maintenance, State::Maintenance)
     }
 
     /// Returns the timeline with both maintenance and corrections applied. Manually added outages
     /// take precedence over all other states.
-    pub fn corrected(&self) -> Timeline {
-        let added = Timeline::during(&self.times(CorrectionKind::Outage), State::Down);
-        let excluded = self.times(CorrectionKind::Exclude);
-        self.measured().covered(&excluded, State::Excluded).zip(&added, Ord::max)
+    pub fn corrected_timeline(&self) -> Timeline {
+        let manual_outages = Timeline::from_ranges(&self.correction_ranges(CorrectionKind::Outage), State::Down);
+        let excluded = self.correction_ranges(CorrectionKind::Exclude);
+        self.measured_timeline().overlay(&excluded, State::Excluded).zip_with(&manual_outages, Ord::max)
     }
 
     /// Returns the time ranges of the corrections of the given `kind`.
-    pub fn times(&self, kind: CorrectionKind) -> Vec<Range<Timestamp>> {
-        self.corrections.iter().filter(|it| it.kind == kind).map(|it| it.time.clone()).collect()
+    pub fn correction_ranges(&self, kind: CorrectionKind) -> Vec<Range<Timestamp>> {
+        self.corrections.iter().filter(|correction| correction.kind == kind).map(|correction| correction.time.clone()).collect()
     }
 }

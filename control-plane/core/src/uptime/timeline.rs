@@ -1,6 +1,6 @@
 //! The state over time of one monitor, or of several monitors combined.
 
-use super::{TimeSpent, VerdictChange, joined};
+use super::{TimeSpent, VerdictChange, merge_ranges};
 use crate::correlation::Verdict;
 use crate::time::Timestamp;
 use serde::{Deserialize, Serialize};
@@ -33,7 +33,7 @@ pub enum State {
 pub struct StateCounts([u32; State::VARIANTS.len()]);
 
 impl StateCounts {
-    pub fn of(&self, state: State) -> u32 {
+    pub fn get(&self, state: State) -> u32 {
         self.0[state as usize]
     }
 }
@@ -44,9 +44,9 @@ pub struct Timeline(Vec<(Timestamp, State)>);
 
 /// Collects changes that are in chronological order. If several have the same time, the last wins.
 impl FromIterator<(Timestamp, State)> for Timeline {
-    fn from_iter<I: IntoIterator<Item = (Timestamp, State)>>(all: I) -> Self {
+    fn from_iter<I: IntoIterator<Item = (Timestamp, State)>>(iter: I) -> Self {
         let mut changes: Vec<(Timestamp, State)> = Vec::new();
-        for (at, state) in all {
+        for (at, state) in iter {
             changes.pop_if(|last| last.0 == at);
             if changes.last().map_or(State::Unchecked, |last| last.1) != state {
                 changes.push((at, state));
@@ -58,90 +58,90 @@ impl FromIterator<(Timestamp, State)> for Timeline {
 
 impl Timeline {
     /// Builds a timeline from a monitor's verdict changes.
-    pub fn of(changes: &[VerdictChange]) -> Self {
-        let state = |verdict| match verdict {
+    pub fn from_verdicts(changes: &[VerdictChange]) -> Self {
+        let to_state = |verdict| match verdict {
             None => State::Unchecked,
             Some(Verdict::Unknown) => State::Unknown,
             Some(Verdict::Up) => State::Up,
             Some(Verdict::Degraded) => State::Degraded,
             Some(Verdict::Down) => State::Down,
         };
-        changes.iter().map(|(at, verdict)| (*at, state(*verdict))).collect()
+        changes.iter().map(|(at, verdict)| (*at, to_state(*verdict))).collect()
     }
 
     /// Marks periods without data as `Unresolved` if they directly follow an outage.
     pub fn with_unresolved(&self) -> Self {
-        let changes = self.0.iter().scan(State::Unchecked, |before, &(at, own)| {
-            let is_unresolved = own == State::Unknown && *before >= State::Unresolved;
-            *before = if is_unresolved { State::Unresolved } else { own };
-            Some((at, *before))
+        let changes = self.0.iter().scan(State::Unchecked, |previous, &(at, state)| {
+            let is_unresolved = state == State::Unknown && *previous >= State::Unresolved;
+            *previous = if is_unresolved { State::Unresolved } else { state };
+            Some((at, *previous))
         });
         changes.collect()
     }
 
     /// Combines timelines by taking the worst state at each point in time.
-    pub fn worst<'a>(all: impl IntoIterator<Item = &'a Self>) -> Self {
-        Self::merge(all, |_, counts| {
-            let worst = State::VARIANTS.iter().rfind(|it| counts.of(**it) > 0);
+    pub fn merge_worst<'a>(timelines: impl IntoIterator<Item = &'a Self>) -> Self {
+        Self::merge(timelines, |_, counts| {
+            let worst = State::VARIANTS.iter().rfind(|state| counts.get(**state) > 0);
             worst.copied().unwrap_or(State::Unchecked)
         })
     }
 
     /// Merges timelines by calling `combine` with the state counts whenever any timeline changes.
     pub fn merge<'a>(
-        all: impl IntoIterator<Item = &'a Self>,
-        decide: impl Fn(Timestamp, &StateCounts) -> State,
+        timelines: impl IntoIterator<Item = &'a Self>,
+        combine: impl Fn(Timestamp, &StateCounts) -> State,
     ) -> Self {
         let (mut changes, mut counts) = (Vec::new(), StateCounts::default());
-        for timeline in all {
+        for timeline in timelines {
             counts.0[State::Unchecked as usize] += 1;
-            let before = [State::Unchecked].into_iter().chain(timeline.0.iter().map(|it| it.1));
-            changes.extend(timeline.0.iter().copied().zip(before));
+            let previous_states = [State::Unchecked].into_iter().chain(timeline.0.iter().map(|change| change.1));
+            changes.extend(timeline.0.iter().copied().zip(previous_states));
         }
         changes.sort_unstable();
 
-        let decided = changes.into_iter().map(|((at, after), before)| {
+        let merged = changes.into_iter().map(|((at, after), before)| {
             counts.0[before as usize] -= 1;
             counts.0[after as usize] += 1;
-            (at, decide(at, &counts))
+            (at, combine(at, &counts))
         });
-        decided.collect()
+        merged.collect()
     }
 
     /// Merges two timelines by applying `combine` to their states at each point in time.
-    pub fn zip(&self, other: &Self, decide: impl Fn(State, State) -> State) -> Self {
-        let mut moments: Vec<Timestamp> = self.0.iter().chain(&other.0).map(|it| it.0).collect();
-        moments.sort_unstable();
-        moments.into_iter().map(|at| (at, decide(self.at(at), other.at(at)))).collect()
+    pub fn zip_with(&self, other: &Self, combine: impl Fn(State, State) -> State) -> Self {
+        let mut change_times: Vec<Timestamp> = self.0.iter().chain(&other.0).map(|change| change.0).collect();
+        change_times.sort_unstable();
+        change_times.into_iter().map(|at| (at, combine(self.state_at(at), other.state_at(at)))).collect()
     }
 
     /// Creates a timeline that has `state` during `ranges`, which may overlap.
-    pub fn during(times: &[Range<Timestamp>], state: State) -> Self {
-        let edges = |time: Range<Timestamp>| [(time.start, state), (time.end, State::Unchecked)];
-        joined(times.to_vec()).into_iter().flat_map(edges).collect()
+    pub fn from_ranges(ranges: &[Range<Timestamp>], state: State) -> Self {
+        let edges = |range: Range<Timestamp>| [(range.start, state), (range.end, State::Unchecked)];
+        merge_ranges(ranges.to_vec()).into_iter().flat_map(edges).collect()
     }
 
     /// Overrides the state during `ranges`, except where the monitor wasn't checked.
-    pub fn covered(&self, times: &[Range<Timestamp>], state: State) -> Self {
-        self.zip(&Self::during(times, state), |own, cover| match (own, cover) {
-            (State::Unchecked, _) | (_, State::Unchecked) => own,
-            _ => cover,
+    pub fn overlay(&self, ranges: &[Range<Timestamp>], state: State) -> Self {
+        self.zip_with(&Self::from_ranges(ranges, state), |base, overlay| match (base, overlay) {
+            (State::Unchecked, _) | (_, State::Unchecked) => base,
+            _ => overlay,
         })
     }
 
     /// Replaces every occurrence of the state `from` with `to`.
-    pub fn replaced(&self, from: State, to: State) -> Self {
-        self.0.iter().map(|&(at, own)| (at, if own == from { to } else { own })).collect()
+    pub fn replace_state(&self, from: State, to: State) -> Self {
+        self.0.iter().map(|&(at, state)| (at, if state == from { to } else { state })).collect()
     }
 
     /// Returns a timeline that is `Unchecked` outside `ranges`.
-    pub fn within(&self, times: &[Range<Timestamp>]) -> Self {
-        self.zip(&Self::during(times, State::Down), Ord::min)
+    pub fn restrict_to(&self, ranges: &[Range<Timestamp>]) -> Self {
+        self.zip_with(&Self::from_ranges(ranges, State::Down), Ord::min)
     }
 
-    pub fn at(&self, moment: Timestamp) -> State {
-        let begun = self.0.partition_point(|(since, _)| *since <= moment);
-        self.0[..begun].last().map_or(State::Unchecked, |last| last.1)
+    pub fn state_at(&self, time: Timestamp) -> State {
+        let end = self.0.partition_point(|(since, _)| *since <= time);
+        self.0[..end].last().map_or(State::Unchecked, |last| last.1)
     }
 
     /// Returns the spans that overlap `range`, without clipping them. The timeline's final span
@@ -153,20 +153,20 @@ impl Timeline {
         let first = self.0.partition_point(|(since, _)| *since <= range.start).saturating_sub(1);
         let changes = &self.0[first..];
         let ends = changes.iter().skip(1).map(|next| next.0).chain([Timestamp::MAX]);
-        let spans = changes.iter().zip(ends).map(|((start, it), end)| (*start..end, *it));
+        let spans = changes.iter().zip(ends).map(|((start, state), end)| (*start..end, *state));
         spans.take_while(move |(span, _)| span.start.max(range.start) < range.end)
     }
 
     /// Returns the outages that overlap `range`, without clipping them.
     pub fn outages(&self, range: Range<Timestamp>) -> impl Iterator<Item = Range<Timestamp>> {
-        self.spans(range).filter(|(_, it)| *it == State::Down).map(|(span, _)| span)
+        self.spans(range).filter(|(_, state)| *state == State::Down).map(|(span, _)| span)
     }
 
     /// Sums the time spent in each state within `range`.
-    pub fn spent(&self, range: Range<Timestamp>) -> TimeSpent {
+    pub fn time_spent(&self, range: Range<Timestamp>) -> TimeSpent {
         let mut spent = TimeSpent::default();
         for (span, state) in self.spans(range.clone()) {
-            let time = match state {
+            let total = match state {
                 State::Unchecked => continue,
                 State::Unknown | State::Unresolved => &mut spent.unknown,
                 State::Up => &mut spent.up,
@@ -175,7 +175,7 @@ impl Timeline {
                 State::Degraded => &mut spent.degraded,
                 State::Down => &mut spent.down,
             };
-            *time += span.end.min(range.end) - span.start.max(range.start);
+            *total += span.end.min(range.end) - span.start.max(range.start);
         }
         spent
     }

@@ -1,46 +1,46 @@
 //! Compares each agent's observations with the other agents' observations.
 
-use super::{ANSWER_MS, FRESH_MS, Input, Look, SUDDEN_MS, UNRELATED, Watch};
+use super::{CONFIRMATION_GRACE, MAX_SUDDEN_FAILURE_AGE, TrustInput, AgentObservation, RECENT_OBSERVATION_WINDOW, MIN_UNRELATED_TARGETS, ObservedTarget};
 use crate::time::Timestamp;
 use std::collections::{BTreeMap, BTreeSet};
 
 /// An agent's observation of a target, and how it compares with other agents' observations.
 #[derive(Debug)]
 pub(super) struct ComparedResult<'a> {
-    pub(super) watch: &'a Watch,
-    pub(super) look: &'a Look,
+    pub(super) target: &'a ObservedTarget,
+    pub(super) observation: &'a AgentObservation,
     /// Whether a trusted agent also checks the target.
-    compared: bool,
+    has_trusted_peer: bool,
     /// Whether another agent confirms or contradicts the observation. For a failure, the other
     /// agent must have checked since the failure started.
-    witnessed: bool,
-    pub(super) contradicted: bool,
+    has_peer_evidence: bool,
+    pub(super) is_contradicted: bool,
 }
 
 /// Another agent's observation of the same target, and whether that agent is trusted.
-type Other<'a> = (&'a Look, bool);
+type PeerObservation<'a> = (&'a AgentObservation, bool);
 
 impl<'a> ComparedResult<'a> {
     /// Compares `observation` with the observations of `peers`.
-    fn new(watch: &'a Watch, look: &'a Look, others: &[Other<'_>], now: Timestamp) -> Self {
-        let count = |what: PeerResult| {
-            let says = others.iter().map(|other| says(watch, look, *other, now));
-            says.filter(|said| *said == what).count()
+    fn new(target: &'a ObservedTarget, observation: &'a AgentObservation, peers: &[PeerObservation<'_>], now: Timestamp) -> Self {
+        let count = |expected: PeerResult| {
+            let results = peers.iter().map(|peer| classify_peer(target, observation, *peer, now));
+            results.filter(|result| *result == expected).count()
         };
-        let (failing, well) = (count(PeerResult::Fails), count(PeerResult::Well));
+        let (failing, healthy) = (count(PeerResult::Failing), count(PeerResult::Healthy));
 
         // A failure that reaches the monitor's quorum is never contradicted. A quorum of one
         // doesn't count, because every agent would confirm itself.
-        let needed = watch.needed as usize;
-        let is_quorum = needed > 1 && failing + 1 >= needed;
-        let outvoted = well > failing + count(PeerResult::Waits);
+        let quorum = target.quorum as usize;
+        let reaches_quorum = quorum > 1 && failing + 1 >= quorum;
+        let outvoted = healthy > failing + count(PeerResult::Pending);
 
         Self {
-            watch,
-            look,
-            compared: others.iter().any(|(_, trusted)| *trusted),
-            witnessed: failing + well > 0,
-            contradicted: look.failing_since.is_some() && outvoted && !is_quorum,
+            target,
+            observation,
+            has_trusted_peer: peers.iter().any(|(_, trusted)| *trusted),
+            has_peer_evidence: failing + healthy > 0,
+            is_contradicted: observation.failing_since.is_some() && outvoted && !reaches_quorum,
         }
     }
 
@@ -49,43 +49,43 @@ impl<'a> ComparedResult<'a> {
     ///
     /// The result must be a failure that no other agent sees and that doesn't predate the fault. An
     /// older failure has another cause, such as a target that blocks this agent.
-    fn is_wrong(&self, lost_at: Timestamp) -> bool {
-        let since = self.look.failing_since;
-        (self.contradicted || !self.witnessed) && since.is_some_and(|at| at >= lost_at - FRESH_MS)
+    fn indicates_fault(&self, distrusted_at: Timestamp) -> bool {
+        let since = self.observation.failing_since;
+        (self.is_contradicted || !self.has_peer_evidence) && since.is_some_and(|at| at >= distrusted_at - MAX_SUDDEN_FAILURE_AGE)
     }
 }
 
 /// The evidence that another agent's observation provides about a failure.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 enum PeerResult {
-    Fails,
-    Well,
+    Failing,
+    Healthy,
     /// Another check is needed before the observation can count either way.
-    Waits,
-    Nothing,
+    Pending,
+    Inconclusive,
 }
 
-fn says(watch: &Watch, look: &Look, (other, trusted): Other<'_>, now: Timestamp) -> PeerResult {
-    let Some(began) = look.failing_since else {
-        return if trusted { PeerResult::Well } else { PeerResult::Nothing };
+fn classify_peer(target: &ObservedTarget, observation: &AgentObservation, (peer, trusted): PeerObservation<'_>, now: Timestamp) -> PeerResult {
+    let Some(failing_since) = observation.failing_since else {
+        return if trusted { PeerResult::Healthy } else { PeerResult::Inconclusive };
     };
-    match (other.failing_since, other.well_since) {
-        (Some(_), _) if trusted => PeerResult::Fails,
+    match (peer.failing_since, peer.healthy_since) {
+        (Some(_), _) if trusted => PeerResult::Failing,
         // Count a distrusted peer's failure if it started at about the same time, because the peer
         // may simply have seen the same outage first. An older failure is due to the peer's own
         // fault.
-        (Some(since), _) if (since - began).abs() <= watch.settles_ms => PeerResult::Fails,
-        _ if !trusted => PeerResult::Nothing,
+        (Some(since), _) if (since - failing_since).abs() <= target.peer_wait => PeerResult::Failing,
+        _ if !trusted => PeerResult::Inconclusive,
         // The peer's last check predates the failure, so wait for its next check. Don't wait with a
         // quorum of one, because a faulty agent would trigger notifications in the meantime.
-        _ if other.at < began && watch.needed > 1 && now <= began + watch.settles_ms => {
-            PeerResult::Waits
+        _ if peer.observed_at < failing_since && target.quorum > 1 && now <= failing_since + target.peer_wait => {
+            PeerResult::Pending
         }
-        _ if other.at < began => PeerResult::Nothing,
+        _ if peer.observed_at < failing_since => PeerResult::Inconclusive,
         // The peer saw a recovery after this agent's latest check, so this agent's next check may
         // succeed too.
-        (_, Some(well)) if well > look.at + ANSWER_MS => PeerResult::Waits,
-        _ => PeerResult::Well,
+        (_, Some(healthy_since)) if healthy_since > observation.observed_at + CONFIRMATION_GRACE => PeerResult::Pending,
+        _ => PeerResult::Healthy,
     }
 }
 
@@ -94,145 +94,145 @@ fn says(watch: &Watch, look: &Look, (other, trusted): Other<'_>, now: Timestamp)
 pub(super) struct AgentResults<'a>(Vec<ComparedResult<'a>>);
 
 impl<'a> AgentResults<'a> {
-    pub(super) fn compared(&self) -> impl Iterator<Item = &ComparedResult<'a>> + Clone {
-        self.0.iter().filter(|seen| seen.compared)
+    pub(super) fn comparable(&self) -> impl Iterator<Item = &ComparedResult<'a>> + Clone {
+        self.0.iter().filter(|result| result.has_trusted_peer)
     }
 
     /// Returns `true` if nearly all of the most recent observations are contradicted, however few
     /// there are.
-    fn broke_suddenly(&self, now: Timestamp, apart: Apart) -> bool {
-        let mut unrelated = Unrelated::new(apart);
+    fn has_sudden_fault(&self, now: Timestamp, criterion: DistinctBy) -> bool {
+        let mut unrelated = UnrelatedTargetCounter::new(criterion);
         let mut contradicted = 0;
-        let recent = self.compared().take_while(|seen| now - seen.look.at <= SUDDEN_MS);
-        let recent = recent.filter(|seen| seen.witnessed);
-        recent.enumerate().any(|(index, seen)| {
-            let fresh = seen.look.failing_since.is_some_and(|since| now - since <= FRESH_MS);
-            if seen.contradicted && fresh {
+        let recent = self.comparable().take_while(|result| now - result.observation.observed_at <= RECENT_OBSERVATION_WINDOW);
+        let recent = recent.filter(|result| result.has_peer_evidence);
+        recent.enumerate().any(|(index, result)| {
+            let is_new_failure = result.observation.failing_since.is_some_and(|since| now - since <= MAX_SUDDEN_FAILURE_AGE);
+            if result.is_contradicted && is_new_failure {
                 contradicted += 1;
-                unrelated.add(seen.watch);
+                unrelated.add(result.target);
             }
-            contradicted * 5 >= (index + 1) * 4 && unrelated.count() >= UNRELATED
+            contradicted * 5 >= (index + 1) * 4 && unrelated.count() >= MIN_UNRELATED_TARGETS
         })
     }
 
     /// Returns `true` if at least half of all observations are contradicted.
-    fn fails_widely(&self, apart: Apart) -> bool {
-        let contradicted = || self.compared().filter(|seen| seen.contradicted);
-        contradicted().count() * 2 >= self.compared().count()
-            && unrelated(contradicted().map(|seen| seen.watch), apart) >= UNRELATED
+    fn has_widespread_failures(&self, criterion: DistinctBy) -> bool {
+        let contradicted = || self.comparable().filter(|result| result.is_contradicted);
+        contradicted().count() * 2 >= self.comparable().count()
+            && count_unrelated(contradicted().map(|result| result.target), criterion) >= MIN_UNRELATED_TARGETS
     }
 }
 
 /// Every agent's observations, compared with the trusted agents' observations.
 #[derive(Debug)]
-pub(super) struct Comparison<'a> {
-    pub(super) tallies: BTreeMap<&'a str, AgentResults<'a>>,
-    pub(super) apart: Apart,
+pub(super) struct FleetComparison<'a> {
+    pub(super) results_by_agent: BTreeMap<&'a str, AgentResults<'a>>,
+    pub(super) criterion: DistinctBy,
     /// The trusted agents, or all agents if none is trusted.
-    heard: BTreeSet<&'a str>,
+    reference_agents: BTreeSet<&'a str>,
     now: Timestamp,
 }
 
-impl<'a> Comparison<'a> {
-    pub(super) fn new(input: &'a Input, trusted: &BTreeSet<&'a str>, now: Timestamp) -> Self {
-        let mut tallies: BTreeMap<&str, AgentResults<'_>> = BTreeMap::new();
-        let heard = match trusted.is_empty() {
+impl<'a> FleetComparison<'a> {
+    pub(super) fn new(input: &'a TrustInput, trusted: &BTreeSet<&'a str>, now: Timestamp) -> Self {
+        let mut results_by_agent: BTreeMap<&str, AgentResults<'_>> = BTreeMap::new();
+        let reference_agents = match trusted.is_empty() {
             true => input.agents.iter().map(|agent| agent.id.as_str()).collect(),
             false => trusted.clone(),
         };
 
-        for watch in &input.watches {
-            for look in &watch.seats {
-                let others = watch.seats.iter().filter(|other| other.agent != look.agent);
-                let others = others.map(|other| (other, heard.contains(other.agent.as_str())));
-                let seen = ComparedResult::new(watch, look, &others.collect::<Vec<_>>(), now);
-                tallies.entry(&look.agent).or_default().0.push(seen);
+        for target in &input.targets {
+            for observation in &target.observations {
+                let peers = target.observations.iter().filter(|peer| peer.agent != observation.agent);
+                let peers = peers.map(|peer| (peer, reference_agents.contains(peer.agent.as_str())));
+                let result = ComparedResult::new(target, observation, &peers.collect::<Vec<_>>(), now);
+                results_by_agent.entry(&observation.agent).or_default().0.push(result);
             }
         }
 
-        for tally in tallies.values_mut() {
-            tally.0.sort_by_key(|seen| std::cmp::Reverse(seen.look.at));
+        for results in results_by_agent.values_mut() {
+            results.0.sort_by_key(|result| std::cmp::Reverse(result.observation.observed_at));
         }
-        Self { tallies, apart: Apart::of(input), heard, now }
+        Self { results_by_agent, criterion: DistinctBy::for_input(input), reference_agents, now }
     }
 
     pub(super) fn is_faulty(&self, agent: &str) -> bool {
-        let Some(tally) = self.tallies.get(agent) else { return false };
-        let fails = tally.broke_suddenly(self.now, self.apart) || tally.fails_widely(self.apart);
-        fails && self.others_are_well(agent)
+        let Some(results) = self.results_by_agent.get(agent) else { return false };
+        let looks_faulty = results.has_sudden_fault(self.now, self.criterion) || results.has_widespread_failures(self.criterion);
+        looks_faulty && self.are_peers_healthy(agent)
     }
 
     /// Returns `true` if most of the other agents' recent observations are healthy.
-    fn others_are_well(&self, agent: &str) -> bool {
-        let others =
-            self.tallies.iter().filter(|(id, _)| **id != agent && self.heard.contains(*id));
-        let looks = others.flat_map(|(_, tally)| &tally.0).map(|seen| seen.look);
-        let recent = looks.filter(|look| self.now - look.at <= SUDDEN_MS);
-        let (all, failing) = recent.fold((0, 0), |(all, failing), look| {
-            (all + 1, failing + usize::from(look.failing_since.is_some()))
+    fn are_peers_healthy(&self, agent: &str) -> bool {
+        let peers =
+            self.results_by_agent.iter().filter(|(id, _)| **id != agent && self.reference_agents.contains(*id));
+        let observations = peers.flat_map(|(_, results)| &results.0).map(|result| result.observation);
+        let recent = observations.filter(|observation| self.now - observation.observed_at <= RECENT_OBSERVATION_WINDOW);
+        let (total, failing) = recent.fold((0, 0), |(total, failing), observation| {
+            (total + 1, failing + usize::from(observation.failing_since.is_some()))
         });
-        failing * 2 <= all
+        failing * 2 <= total
     }
 
     /// Returns `true` if the agent's observations since `distrusted_at` show that it is working
     /// again.
-    pub(super) fn is_well(&self, agent: &str, lost_at: Timestamp) -> bool {
-        let Some(tally) = self.tallies.get(agent) else { return false };
-        let newer = |seen: &&ComparedResult<'_>| seen.look.at > lost_at;
-        let (all, seen, wrong) = match tally.compared().count() {
+    pub(super) fn has_recovered(&self, agent: &str, distrusted_at: Timestamp) -> bool {
+        let Some(results) = self.results_by_agent.get(agent) else { return false };
+        let is_newer = |result: &&ComparedResult<'_>| result.observation.observed_at > distrusted_at;
+        let (total, new_count, faulty_count) = match results.comparable().count() {
             // No other agent checks the same targets, so evaluate all of this agent's observations.
             0 => {
-                let newer = tally.0.iter().filter(newer);
-                let wrong = newer.clone().filter(|seen| seen.look.failing_since.is_some());
-                (tally.0.len(), newer.count(), wrong.count())
+                let newer = results.0.iter().filter(is_newer);
+                let faulty = newer.clone().filter(|result| result.observation.failing_since.is_some());
+                (results.0.len(), newer.count(), faulty.count())
             }
-            compared => {
-                let newer = tally.compared().filter(newer);
-                let wrong = newer.clone().filter(|seen| seen.is_wrong(lost_at));
-                (compared, newer.count(), wrong.count())
+            comparable_count => {
+                let newer = results.comparable().filter(is_newer);
+                let faulty = newer.clone().filter(|result| result.indicates_fault(distrusted_at));
+                (comparable_count, newer.count(), faulty.count())
             }
         };
 
-        let enough = seen >= UNRELATED.min(all) && seen > 0 && wrong * 4 <= seen;
-        enough && !tally.broke_suddenly(self.now, self.apart) && !tally.fails_widely(self.apart)
+        let is_mostly_healthy = new_count >= MIN_UNRELATED_TARGETS.min(total) && new_count > 0 && faulty_count * 4 <= new_count;
+        is_mostly_healthy && !results.has_sudden_fault(self.now, self.criterion) && !results.has_widespread_failures(self.criterion)
     }
 }
 
 /// The property, in addition to the network, that must differ for targets to count as unrelated.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
-pub(super) enum Apart {
+pub(super) enum DistinctBy {
     /// Compare registered domains. A target whose network is unknown is assumed to be in its own
     /// network.
-    Sites,
+    RegisteredDomain,
     /// Compare host names, because all of the organisation's monitors belong to one or two domains.
     /// Only targets with a known network count, as a different name alone is weak evidence.
-    Hosts,
+    HostName,
 }
 
-impl Apart {
-    fn of(input: &Input) -> Self {
-        let sites: BTreeSet<&str> = input.watches.iter().map(|watch| site(&watch.host)).collect();
-        if sites.len() < UNRELATED { Self::Hosts } else { Self::Sites }
+impl DistinctBy {
+    fn for_input(input: &TrustInput) -> Self {
+        let domains: BTreeSet<&str> = input.targets.iter().map(|target| registered_domain(&target.host)).collect();
+        if domains.len() < MIN_UNRELATED_TARGETS { Self::HostName } else { Self::RegisteredDomain }
     }
 }
 
 /// Counts targets that share neither a name nor a network.
-struct Unrelated<'a> {
-    apart: Apart,
+struct UnrelatedTargetCounter<'a> {
+    criterion: DistinctBy,
     names: BTreeSet<&'a str>,
     networks: BTreeSet<&'a str>,
 }
 
-impl<'a> Unrelated<'a> {
-    fn new(apart: Apart) -> Self {
-        Self { apart, names: BTreeSet::new(), networks: BTreeSet::new() }
+impl<'a> UnrelatedTargetCounter<'a> {
+    fn new(criterion: DistinctBy) -> Self {
+        Self { criterion, names: BTreeSet::new(), networks: BTreeSet::new() }
     }
 
-    fn add(&mut self, watch: &'a Watch) {
-        let (name, network) = match (self.apart, watch.network.as_deref()) {
-            (Apart::Sites, network) => (site(&watch.host), network.unwrap_or(&watch.host)),
-            (Apart::Hosts, Some(network)) => (watch.host.as_str(), network),
-            (Apart::Hosts, None) => return,
+    fn add(&mut self, target: &'a ObservedTarget) {
+        let (name, network) = match (self.criterion, target.network.as_deref()) {
+            (DistinctBy::RegisteredDomain, network) => (registered_domain(&target.host), network.unwrap_or(&target.host)),
+            (DistinctBy::HostName, Some(network)) => (target.host.as_str(), network),
+            (DistinctBy::HostName, None) => return,
         };
         self.names.insert(name);
         self.networks.insert(network);
@@ -244,15 +244,15 @@ impl<'a> Unrelated<'a> {
 }
 
 /// Counts the `targets` that are unrelated to each other.
-pub(super) fn unrelated<'a>(watches: impl Iterator<Item = &'a Watch>, apart: Apart) -> usize {
-    let mut unrelated = Unrelated::new(apart);
-    watches.for_each(|watch| unrelated.add(watch));
-    unrelated.count()
+pub(super) fn count_unrelated<'a>(targets: impl Iterator<Item = &'a ObservedTarget>, criterion: DistinctBy) -> usize {
+    let mut counter = UnrelatedTargetCounter::new(criterion);
+    targets.for_each(|target| counter.add(target));
+    counter.count()
 }
 
 /// Returns the registered domain of `host`, such as `shop.co.uk` for `www.shop.co.uk`. IP addresses
 /// and names without a registered domain are returned unchanged.
-fn site(host: &str) -> &str {
+fn registered_domain(host: &str) -> &str {
     if host.parse::<std::net::IpAddr>().is_ok() {
         return host;
     }
@@ -264,13 +264,13 @@ mod tests {
     use super::*;
 
     #[test]
-    fn sites_are_what_somebody_registered_or_an_address() {
-        assert_eq!(site("api.shop.example"), "shop.example");
-        assert_eq!(site("shop.example"), "shop.example");
-        assert_eq!(site("www.shop.co.uk"), "shop.co.uk");
-        assert_ne!(site("one.co.uk"), site("two.co.uk"));
-        assert_ne!(site("one.github.io"), site("two.github.io"));
-        assert_eq!(site("localhost"), "localhost");
-        assert_eq!(site("192.0.2.7"), "192.0.2.7");
+    fn registered_domain_handles_public_suffixes_and_addresses() {
+        assert_eq!(registered_domain("api.shop.example"), "shop.example");
+        assert_eq!(registered_domain("shop.example"), "shop.example");
+        assert_eq!(registered_domain("www.shop.co.uk"), "shop.co.uk");
+        assert_ne!(registered_domain("one.co.uk"), registered_domain("two.co.uk"));
+        assert_ne!(registered_domain("one.github.io"), registered_domain("two.github.io"));
+        assert_eq!(registered_domain("localhost"), "localhost");
+        assert_eq!(registered_domain("192.0.2.7"), "192.0.2.7");
     }
 }

@@ -5,51 +5,51 @@
 //! targets, with the most recent first in each category. The truncated input gives the same
 //! decision, with smaller counts.
 
-use super::{Agent, Input, Look, Watch};
+use super::{Agent, TrustInput, AgentObservation, ObservedTarget};
 use crate::subject::SubjectKind;
 use crate::time::Timestamp;
 use std::cmp::Reverse;
 use std::collections::BTreeSet;
 
-impl Input {
+impl TrustInput {
     /// Returns `true` if the subject is an enrolled agent, or a region with an enrolled agent.
-    pub fn takes_part(&self, subject: SubjectKind, id: &str) -> bool {
-        self.agents.iter().any(|agent| is_of(agent, subject, id))
+    pub fn is_enrolled(&self, subject: SubjectKind, id: &str) -> bool {
+        self.agents.iter().any(|agent| belongs_to_subject(agent, subject, id))
     }
 
     /// Returns the input relevant to a subject, truncated to `limit` targets, and the number of
     /// targets omitted.
-    pub fn about(&self, subject: SubjectKind, id: &str, limit: usize) -> (Self, usize) {
-        let is_it = |agent: &&Agent| is_of(agent, subject, id);
-        let own: BTreeSet<&str> =
-            self.agents.iter().filter(is_it).map(|agent| agent.id.as_str()).collect();
+    pub fn evidence_for(&self, subject: SubjectKind, id: &str, limit: usize) -> (Self, usize) {
+        let is_subject = |agent: &&Agent| belongs_to_subject(agent, subject, id);
+        let subject_agents: BTreeSet<&str> =
+            self.agents.iter().filter(is_subject).map(|agent| agent.id.as_str()).collect();
         let regions: BTreeSet<&str> =
-            self.agents.iter().filter(is_it).map(|agent| agent.region_id.as_str()).collect();
+            self.agents.iter().filter(is_subject).map(|agent| agent.region_id.as_str()).collect();
 
-        let mut watches: Vec<&Watch> = self.watches.iter().collect();
+        let mut targets: Vec<&ObservedTarget> = self.targets.iter().collect();
         // Drop targets without observations, which provide no evidence about any agent.
-        watches.retain(|watch| !watch.seats.is_empty());
-        if watches.len() > limit {
-            watches.sort_by_key(|watch| order(watch, &own));
+        targets.retain(|target| !target.observations.is_empty());
+        if targets.len() > limit {
+            targets.sort_by_key(|target| relevance_key(target, &subject_agents));
         }
-        let left_out = watches.len().saturating_sub(limit);
-        watches.truncate(limit);
+        let omitted = targets.len().saturating_sub(limit);
+        targets.truncate(limit);
 
-        let looks = watches.iter().flat_map(|watch| &watch.seats);
-        let witnesses: BTreeSet<&str> = looks.map(|look| look.agent.as_str()).collect();
-        let concerned = |agent: &&Agent| {
-            regions.contains(agent.region_id.as_str()) || witnesses.contains(agent.id.as_str())
+        let observations = targets.iter().flat_map(|target| &target.observations);
+        let observers: BTreeSet<&str> = observations.map(|observation| observation.agent.as_str()).collect();
+        let is_relevant = |agent: &&Agent| {
+            regions.contains(agent.region_id.as_str()) || observers.contains(agent.id.as_str())
         };
-        let part = Self {
-            agents: self.agents.iter().filter(concerned).cloned().collect(),
-            watches: watches.into_iter().cloned().collect(),
-            open: self.open.clone(),
+        let subset = Self {
+            agents: self.agents.iter().filter(is_relevant).cloned().collect(),
+            targets: targets.into_iter().cloned().collect(),
+            open_incidents: self.open_incidents.clone(),
         };
-        (part, left_out)
+        (subset, omitted)
     }
 }
 
-pub(super) fn is_of(agent: &Agent, subject: SubjectKind, id: &str) -> bool {
+pub(super) fn belongs_to_subject(agent: &Agent, subject: SubjectKind, id: &str) -> bool {
     match subject {
         SubjectKind::Region => agent.region_id == id,
         _ => agent.id == id,
@@ -58,12 +58,12 @@ pub(super) fn is_of(agent: &Agent, subject: SubjectKind, id: &str) -> bool {
 
 /// Returns a sort key that ranks the subject's failing targets first, then its healthy targets,
 /// then the rest. Recent observations come first within each rank.
-fn order(watch: &Watch, own: &BTreeSet<&str>) -> (u8, Reverse<Option<Timestamp>>) {
-    let looks = || watch.seats.iter().filter(|look: &&Look| own.contains(look.agent.as_str()));
-    let rank = match looks().next() {
-        Some(_) if looks().any(|look| look.failing_since.is_some()) => 0,
+fn relevance_key(target: &ObservedTarget, subject_agents: &BTreeSet<&str>) -> (u8, Reverse<Option<Timestamp>>) {
+    let observations = || target.observations.iter().filter(|observation: &&AgentObservation| subject_agents.contains(observation.agent.as_str()));
+    let rank = match observations().next() {
+        Some(_) if observations().any(|observation| observation.failing_since.is_some()) => 0,
         Some(_) => 1,
         None => 2,
     };
-    (rank, Reverse(looks().map(|look| look.at).max()))
+    (rank, Reverse(observations().map(|observation| observation.observed_at).max()))
 }

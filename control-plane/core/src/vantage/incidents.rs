@@ -2,27 +2,27 @@
 //!
 //! These incidents only notify routes that explicitly match agents or regions.
 
-use super::concern::is_of;
-use super::{Fault, Input};
+use super::concern::belongs_to_subject;
+use super::{AgentFault, TrustInput};
 use crate::correlation::{DISTRUSTED, Scope};
-use crate::incident::{Closing, Condition, Failure, Notify};
-use crate::recovery::{Ending, Observation, Proof};
+use crate::incident::{Resolution, Condition, Failure, NotifyPolicy};
+use crate::recovery::{ClosureReason, Observation, Proof};
 use crate::subject::SubjectKind;
 use crate::time::{TimeDelta, Timestamp};
-use crate::time_text::elapsed;
+use crate::time_text::format_elapsed;
 
 /// Returns the failing condition for an agent or region that has become distrusted.
-pub fn distrusted(
+pub fn distrusted_condition(
     name: &str,
-    fault: &Fault,
-    group_wait_ms: TimeDelta,
+    fault: &AgentFault,
+    group_wait: TimeDelta,
     now: Timestamp,
 ) -> Condition {
-    let (summary, since) = (format!("{name} {}", fault.sentence()), fault.since.unwrap_or(now));
+    let (summary, since) = (format!("{name} {}", fault.summary()), fault.since.unwrap_or(now));
     let mut failure = Failure {
         scope: Scope::Regional,
-        notify: Notify::IfWorse { wait_ms: group_wait_ms },
-        ..Failure::warning(DISTRUSTED, summary, since, &fault.arithmetic())
+        notify: NotifyPolicy::IfNewOrWorse { delay: group_wait },
+        ..Failure::warning(DISTRUSTED, summary, since, &fault.explanation())
     };
     failure.reasons.push("its results do not count until it agrees with the other regions".into());
     failure.into()
@@ -30,33 +30,33 @@ pub fn distrusted(
 
 /// Returns the condition that resolves the incident of an agent or region that is no longer
 /// distrusted.
-pub fn trusted(
-    input: &Input,
+pub fn trusted_condition(
+    input: &TrustInput,
     (kind, id): (SubjectKind, &str),
-    (name, since): (&str, Timestamp),
+    (name, distrusted_at): (&str, Timestamp),
     now: Timestamp,
 ) -> Condition {
-    let after = elapsed(now - since);
-    if !input.takes_part(kind, id) {
+    let duration = format_elapsed(now - distrusted_at);
+    if !input.is_enrolled(kind, id) {
         let summary =
-            format!("{name} was distrusted for {after}, and was then removed or quarantined");
-        return Closing::new(summary, "it was revoked, quarantined or removed")
-            .because(Ending::Deleted);
+            format!("{name} was distrusted for {duration}, and was then removed or quarantined");
+        return Resolution::for_warning(summary, "it was revoked, quarantined or removed")
+            .resolve_without_recovery(ClosureReason::Deleted);
     }
 
-    let is_own = |agent: &str| input.agents.iter().any(|it| it.id == agent && is_of(it, kind, id));
-    let looks = input.watches.iter().flat_map(|watch| &watch.seats);
-    let compared_at = looks.filter(|look| is_own(&look.agent)).map(|look| look.at).max();
+    let is_subject_agent = |agent: &str| input.agents.iter().any(|enrolled| enrolled.id == agent && belongs_to_subject(enrolled, kind, id));
+    let observations = input.targets.iter().flat_map(|target| &target.observations);
+    let last_observed_at = observations.filter(|observation| is_subject_agent(&observation.agent)).map(|observation| observation.observed_at).max();
     let reason = "its results count again";
-    match Proof::from_observation(compared_at.map(Observation::ComparedCheck), since, now) {
+    match Proof::from_observation(last_observed_at.map(Observation::ComparedCheck), distrusted_at, now) {
         None => {
             let summary =
-                format!("{name} was distrusted for {after}, and has no checks to compare");
-            Closing::new(summary, reason).because(Ending::Unobserved)
+                format!("{name} was distrusted for {duration}, and has no checks to compare");
+            Resolution::for_warning(summary, reason).resolve_without_recovery(ClosureReason::Unobserved)
         }
         proof => {
-            let summary = format!("{name} agrees with the other regions again after {after}");
-            Closing::new(summary, reason).if_proven(proof)
+            let summary = format!("{name} agrees with the other regions again after {duration}");
+            Resolution::for_warning(summary, reason).resolve_if_recovered(proof)
         }
     }
 }

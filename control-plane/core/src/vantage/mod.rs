@@ -42,37 +42,39 @@ mod incidents;
 use crate::correlation::LastObservation;
 use crate::subject::SubjectKind;
 use crate::time::{TimeDelta, Timestamp};
-use compare::{ComparedResult, Comparison, unrelated};
+use compare::{ComparedResult, FleetComparison, count_unrelated};
 use hyperverge_protocol::duration::Span;
 use hyperverge_protocol::monitor::MonitorSpec;
 use serde::{Deserialize, Serialize};
 use std::collections::{BTreeMap, BTreeSet};
 
-pub use decide::{AgentRegion, AgentTrust, FleetMonitor, FleetSnapshot, TrustChanges, decide};
-pub use incidents::{distrusted, trusted};
+pub use decide::{AssignmentState, AgentTrust, FleetMonitor, FleetSnapshot, TrustChanges, evaluate_trust};
+pub use incidents::{distrusted_condition, trusted_condition};
 
 /// Maximum age of the observations used to detect a sudden fault.
-pub const SUDDEN_MS: TimeDelta = TimeDelta::from_secs(15);
+pub const RECENT_OBSERVATION_WINDOW: TimeDelta = TimeDelta::from_secs(15);
 /// Number of unrelated targets that must fail before an agent is distrusted. Fewer could be a
 /// coincidence.
-pub const UNRELATED: usize = 3;
+pub const MIN_UNRELATED_TARGETS: usize = 3;
 /// Maximum age of a failure that counts towards a sudden fault.
-pub const FRESH_MS: TimeDelta = TimeDelta::from_mins(2);
+pub const MAX_SUDDEN_FAILURE_AGE: TimeDelta = TimeDelta::from_mins(2);
 /// Time allowed between a failure and the response to the confirmation request that it triggers.
-pub const ANSWER_MS: TimeDelta = TimeDelta::from_secs(2);
+pub const CONFIRMATION_GRACE: TimeDelta = TimeDelta::from_secs(2);
 /// Time needed to request checks from other agents and receive the results, excluding the checks
 /// themselves.
-const DELIVERY_MS: TimeDelta = TimeDelta::from_secs(5);
+const DELIVERY_OVERHEAD: TimeDelta = TimeDelta::from_secs(5);
 /// Minimum time for which an agent remains distrusted.
-pub const MIN_DISTRUST_MS: TimeDelta = TimeDelta::from_mins(1);
+pub const MIN_DISTRUST: TimeDelta = TimeDelta::from_mins(1);
 
 /// The data used to compare an organisation's agents.
 #[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize)]
-pub struct Input {
+pub struct TrustInput {
     pub agents: Vec<Agent>,
-    pub watches: Vec<Watch>,
+    #[serde(rename = "watches")]
+pub targets: Vec<ObservedTarget>,
     /// The kind and ID of each subject that has an open incident for being distrusted.
-    pub open: BTreeSet<(SubjectKind, String)>,
+    #[serde(rename = "open")]
+pub open_incidents: BTreeSet<(SubjectKind, String)>,
 }
 
 /// An enrolled agent.
@@ -83,12 +85,13 @@ pub struct Agent {
     #[serde(rename = "discredited_at")]
     pub distrusted_at: Option<Timestamp>,
     /// Whether any monitors are assigned to the agent.
-    pub assigned: bool,
+    #[serde(rename = "assigned")]
+pub has_assignments: bool,
 }
 
 /// A monitor's target and each agent's latest observation of it.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
-pub struct Watch {
+pub struct ObservedTarget {
     /// The target's host name, in lower case.
     pub host: String,
     /// The /24 or /48 network in which the target was last reached, if known.
@@ -96,61 +99,70 @@ pub struct Watch {
     /// Number of failing regions that form a quorum. Zero in evidence that was stored without this
     /// field.
     #[serde(default)]
-    pub needed: u32,
+    #[serde(rename = "needed")]
+pub quorum: u32,
     /// How long to wait for other agents to check the target. See [`peer_wait_ms`].
     #[serde(default)]
-    pub settles_ms: TimeDelta,
-    pub seats: Vec<Look>,
+    #[serde(rename = "settles_ms")]
+pub peer_wait: TimeDelta,
+    #[serde(rename = "seats")]
+pub observations: Vec<AgentObservation>,
 }
 
 /// Returns how long it takes, after a failure starts, for all other agents to check the target.
 ///
 /// This is two timeouts with confirmation checks, or an interval and a timeout without them. It is
 /// capped at [`MAX_SUDDEN_FAILURE_AGE_MS`].
-pub fn settles_ms(spec: &MonitorSpec) -> TimeDelta {
-    let ms = |span: Span| TimeDelta::from_std(span.0);
-    let first = if spec.policy.confirm { ms(spec.timeout()) } else { ms(spec.interval) };
-    first.saturating_add(ms(spec.timeout())).saturating_add(DELIVERY_MS).min(FRESH_MS)
+pub fn peer_wait(spec: &MonitorSpec) -> TimeDelta {
+    let to_millis = |span: Span| TimeDelta::from_std(span.0);
+    let start_delay = if spec.policy.confirm { to_millis(spec.timeout()) } else { to_millis(spec.interval) };
+    start_delay.saturating_add(to_millis(spec.timeout())).saturating_add(DELIVERY_OVERHEAD).min(MAX_SUDDEN_FAILURE_AGE)
 }
 
 /// An agent's latest observation of a target.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
-pub struct Look {
+pub struct AgentObservation {
     pub agent: String,
     /// When the current run of failures started, or `None` if the target is healthy. Inconclusive
     /// observations are ignored.
     pub failing_since: Option<Timestamp>,
     /// When the target became healthy, or `None` if it is failing.
-    pub well_since: Option<Timestamp>,
-    pub at: Timestamp,
+    #[serde(rename = "well_since")]
+pub healthy_since: Option<Timestamp>,
+    #[serde(rename = "at")]
+pub observed_at: Timestamp,
 }
 
-impl Look {
+impl AgentObservation {
     /// Creates an observation for `agent`.
     ///
     /// `confirmed_at` is the request time of the latest confirmation check that succeeded. It is
     /// needed because successes on a steadily healthy target aren't stored anywhere else.
-    pub fn of(agent: String, looked: LastObservation, answered: Option<Timestamp>) -> Self {
-        let LastObservation { failing_since, well_since, at } = looked;
-        let answered = answered.filter(|_| failing_since.is_none());
-        Self { agent, failing_since, well_since, at: at.max(answered.unwrap_or(at)) }
+    pub fn new(agent: String, last: LastObservation, confirmed_at: Option<Timestamp>) -> Self {
+        let LastObservation { failing_since, healthy_since, at } = last;
+        let confirmed_at = confirmed_at.filter(|_| failing_since.is_none());
+        Self { agent, failing_since, healthy_since, observed_at: at.max(confirmed_at.unwrap_or(at)) }
     }
 }
 
 /// Changes to which agents are trusted, and the resulting changes to incidents.
 #[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize)]
-pub struct Plan {
+pub struct TrustPlan {
     /// IDs of the agents to distrust.
-    pub lose: Vec<String>,
+    #[serde(rename = "lose")]
+pub to_distrust: Vec<String>,
     /// IDs of the agents to trust again.
-    pub regain: Vec<String>,
+    #[serde(rename = "regain")]
+pub to_trust: Vec<String>,
     /// Faults that need a new incident.
-    pub open: Vec<Fault>,
+    #[serde(rename = "open")]
+pub incidents_to_open: Vec<AgentFault>,
     /// The kind and ID of each subject whose incident should be resolved.
-    pub close: Vec<(SubjectKind, String)>,
+    #[serde(rename = "close")]
+pub incidents_to_resolve: Vec<(SubjectKind, String)>,
 }
 
-impl Plan {
+impl TrustPlan {
     pub fn is_empty(&self) -> bool {
         self == &Self::default()
     }
@@ -158,7 +170,7 @@ impl Plan {
 
 /// The evidence for distrusting an agent, or all agents in a region.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
-pub struct Fault {
+pub struct AgentFault {
     pub subject: SubjectKind,
     pub id: String,
     /// Number of monitors that fail for the subject but are healthy for other agents.
@@ -171,19 +183,19 @@ pub struct Fault {
     pub since: Option<Timestamp>,
 }
 
-impl Fault {
+impl AgentFault {
     /// Describes the fault as a phrase that follows the subject's name.
-    pub fn sentence(&self) -> String {
-        let sees = match self.subject {
+    pub fn summary(&self) -> String {
+        let observer_phrase = match self.subject {
             SubjectKind::Region => "its agents see",
             _ => "it sees",
         };
         let count = self.contradicted;
-        format!("is distrusted: {sees} {count} monitors fail that other regions see healthy")
+        format!("is distrusted: {observer_phrase} {count} monitors fail that other regions see healthy")
     }
 
     /// Describes the counts that justify distrusting the subject.
-    pub fn arithmetic(&self) -> String {
+    pub fn explanation(&self) -> String {
         format!(
             "{} of {} monitors that others check too fail only for it; {} of these are unrelated",
             self.contradicted, self.compared, self.unrelated
@@ -192,8 +204,8 @@ impl Fault {
 }
 
 /// Compares the agents' observations at `now` and plans any changes of trust.
-pub fn plan(input: &Input, now: Timestamp) -> Plan {
-    let mut plan = Plan::default();
+pub fn plan_trust(input: &TrustInput, now: Timestamp) -> TrustPlan {
+    let mut plan = TrustPlan::default();
     let mut trusted: BTreeSet<&str> = input
         .agents
         .iter()
@@ -201,76 +213,76 @@ pub fn plan(input: &Input, now: Timestamp) -> Plan {
         .map(|agent| agent.id.as_str())
         .collect();
 
-    let first = Comparison::new(input, &trusted, now);
+    let initial = FleetComparison::new(input, &trusted, now);
     for agent in input.agents.iter().filter(|agent| agent.distrusted_at.is_none()) {
-        if first.is_faulty(&agent.id) {
-            plan.lose.push(agent.id.clone());
+        if initial.is_faulty(&agent.id) {
+            plan.to_distrust.push(agent.id.clone());
             trusted.remove(agent.id.as_str());
         }
     }
 
     // Compare again without the newly distrusted agents, so that they don't count as evidence about
     // other agents.
-    let then = Comparison::new(input, &trusted, now);
+    let updated = FleetComparison::new(input, &trusted, now);
     for agent in &input.agents {
-        let Some(at) = agent.distrusted_at else { continue };
-        if now - at >= MIN_DISTRUST_MS && (!agent.assigned || then.is_well(&agent.id, at)) {
-            plan.regain.push(agent.id.clone());
+        let Some(distrusted_at) = agent.distrusted_at else { continue };
+        if now - distrusted_at >= MIN_DISTRUST && (!agent.has_assignments || updated.has_recovered(&agent.id, distrusted_at)) {
+            plan.to_trust.push(agent.id.clone());
         }
     }
 
     let faulty = input
         .agents
         .iter()
-        .filter(|agent| agent.distrusted_at.is_some() || plan.lose.contains(&agent.id))
-        .filter(|agent| !plan.regain.contains(&agent.id))
+        .filter(|agent| agent.distrusted_at.is_some() || plan.to_distrust.contains(&agent.id))
+        .filter(|agent| !plan.to_trust.contains(&agent.id))
         .map(|agent| agent.id.as_str());
-    let wanted = subjects(input, &faulty.collect());
-    let missing = wanted.iter().filter(|subject| !input.open.contains(*subject));
-    plan.open = missing.map(|subject| fault(input, subject, &first)).collect();
-    plan.close = input.open.difference(&wanted).cloned().collect();
+    let desired = incident_subjects(input, &faulty.collect());
+    let missing = desired.iter().filter(|subject| !input.open_incidents.contains(*subject));
+    plan.incidents_to_open = missing.map(|subject| summarise_fault(input, subject, &initial)).collect();
+    plan.incidents_to_resolve = input.open_incidents.difference(&desired).cloned().collect();
     plan
 }
 
 /// Returns the subjects that should have an open incident: each distrusted agent, or its region if
 /// all of the region's agents failed together. An agent that already has an incident keeps it.
-fn subjects(input: &Input, faulty: &BTreeSet<&str>) -> BTreeSet<(SubjectKind, String)> {
-    let mut regions: BTreeMap<&str, Vec<&str>> = BTreeMap::new();
+fn incident_subjects(input: &TrustInput, faulty: &BTreeSet<&str>) -> BTreeSet<(SubjectKind, String)> {
+    let mut agents_by_region: BTreeMap<&str, Vec<&str>> = BTreeMap::new();
     for agent in &input.agents {
-        regions.entry(&agent.region_id).or_default().push(&agent.id);
+        agents_by_region.entry(&agent.region_id).or_default().push(&agent.id);
     }
 
-    let mut wanted = BTreeSet::new();
-    for (region, agents) in regions {
-        let notified =
-            |agent: &&str| input.open.contains(&(SubjectKind::Agent, (*agent).to_owned()));
-        let together = agents.iter().all(|agent| faulty.contains(agent) && !notified(agent));
-        if agents.len() > 1 && together {
-            wanted.insert((SubjectKind::Region, region.to_owned()));
+    let mut subjects = BTreeSet::new();
+    for (region, agents) in agents_by_region {
+        let has_incident =
+            |agent: &&str| input.open_incidents.contains(&(SubjectKind::Agent, (*agent).to_owned()));
+        let failed_together = agents.iter().all(|agent| faulty.contains(agent) && !has_incident(agent));
+        if agents.len() > 1 && failed_together {
+            subjects.insert((SubjectKind::Region, region.to_owned()));
         } else {
-            let faulty = agents.into_iter().filter(|agent| faulty.contains(agent));
-            wanted.extend(faulty.map(|agent| (SubjectKind::Agent, agent.to_owned())));
+            let faulty_agents = agents.into_iter().filter(|agent| faulty.contains(agent));
+            subjects.extend(faulty_agents.map(|agent| (SubjectKind::Agent, agent.to_owned())));
         }
     }
-    wanted
+    subjects
 }
 
-fn fault(input: &Input, (subject, id): &(SubjectKind, String), seen: &Comparison<'_>) -> Fault {
-    let members = input.agents.iter().filter(|agent| concern::is_of(agent, *subject, id));
-    let tallies: Vec<_> = members.filter_map(|agent| seen.tallies.get(agent.id.as_str())).collect();
-    let contradicted: Vec<&ComparedResult<'_>> = tallies
+fn summarise_fault(input: &TrustInput, (subject, id): &(SubjectKind, String), comparison: &FleetComparison<'_>) -> AgentFault {
+    let members = input.agents.iter().filter(|agent| concern::belongs_to_subject(agent, *subject, id));
+    let agent_results: Vec<_> = members.filter_map(|agent| comparison.results_by_agent.get(agent.id.as_str())).collect();
+    let contradicted: Vec<&ComparedResult<'_>> = agent_results
         .iter()
-        .flat_map(|tally| tally.compared())
-        .filter(|seen| seen.contradicted)
+        .flat_map(|results| results.comparable())
+        .filter(|result| result.is_contradicted)
         .collect();
 
-    let count = |number: usize| u32::try_from(number).unwrap_or(u32::MAX);
-    Fault {
+    let to_u32 = |number: usize| u32::try_from(number).unwrap_or(u32::MAX);
+    AgentFault {
         subject: *subject,
         id: id.clone(),
-        contradicted: count(contradicted.len()),
-        compared: count(tallies.iter().map(|tally| tally.compared().count()).sum()),
-        unrelated: count(unrelated(contradicted.iter().map(|seen| seen.watch), seen.apart)),
-        since: contradicted.iter().filter_map(|seen| seen.look.failing_since).min(),
+        contradicted: to_u32(contradicted.len()),
+        compared: to_u32(agent_results.iter().map(|results| results.comparable().count()).sum()),
+        unrelated: to_u32(count_unrelated(contradicted.iter().map(|result| result.target), comparison.criterion)),
+        since: contradicted.iter().filter_map(|result| result.observation.failing_since).min(),
     }
 }

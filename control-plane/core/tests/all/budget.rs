@@ -6,10 +6,10 @@ use crate::uptime::any_verdict;
 use hyperverge_control_core::calendar::Calendar;
 use hyperverge_control_core::correlation::Verdict;
 use hyperverge_control_core::objective::{
-    Budget, MemberPast, ObjectivePast, ObjectiveSpec, ObjectiveStatus,
+    Budget, MemberHistory, ObjectiveHistory, ObjectiveSpec, ObjectiveStatus,
 };
 use hyperverge_control_core::time::TimeDelta;
-use hyperverge_control_core::uptime::{CorrectionKind, ManualCorrection, MonitorPast, Timeline};
+use hyperverge_control_core::uptime::{CorrectionKind, ManualCorrection, MonitorHistory, Timeline};
 use hyperverge_protocol::date::parse_rfc3339;
 use proptest::collection::{btree_map, vec};
 use proptest::prelude::*;
@@ -17,9 +17,9 @@ use serde_json::json;
 use std::collections::BTreeMap;
 use std::ops::Range;
 
-const DAY: usize = 86_400;
+const DAY_SECS: usize = 86_400;
 /// Length of a generated history, which starts one day before the month under test.
-const LENGTH: usize = 33 * DAY;
+const HISTORY_SECS: usize = 33 * DAY_SECS;
 /// Months to test, each with its time zone, start time and length in minutes.
 const MONTHS: [(&str, &str, usize); 6] = [
     ("Europe/Berlin", "2026-03-01T00:00:00+01:00", 31 * 1_440 - 60),
@@ -32,70 +32,70 @@ const MONTHS: [(&str, &str, usize); 6] = [
 ];
 
 #[derive(Debug, Clone)]
-struct History {
+struct GeneratedHistory {
     verdicts: BTreeMap<usize, Option<Verdict>>,
     /// Maintenance windows, excluded periods and manually added outages, in that order.
     spans: [Vec<Range<usize>>; 3],
     selected: Range<usize>,
 }
 
-fn any_history() -> impl Strategy<Value = History> {
+fn any_history() -> impl Strategy<Value = GeneratedHistory> {
     let span =
-        (0..LENGTH, 1..2 * DAY).prop_map(|(start, length)| start..LENGTH.min(start + length));
+        (0..HISTORY_SECS, 1..2 * DAY_SECS).prop_map(|(start, length)| start..HISTORY_SECS.min(start + length));
     let spans = proptest::array::uniform3(vec(span, 0..4));
-    (btree_map(0..LENGTH, any_verdict(), 0..40), spans, 0..3 * DAY, LENGTH - 3 * DAY..LENGTH)
-        .prop_map(|(verdicts, spans, start, end)| History { verdicts, spans, selected: start..end })
+    (btree_map(0..HISTORY_SECS, any_verdict(), 0..40), spans, 0..3 * DAY_SECS, HISTORY_SECS - 3 * DAY_SECS..HISTORY_SECS)
+        .prop_map(|(verdicts, spans, start, end)| GeneratedHistory { verdicts, spans, selected: start..end })
 }
 
-impl History {
+impl GeneratedHistory {
     /// Returns a state code for each second: 3 and 4 are uptime, 5 is an outage without data and 6
     /// is downtime. When monitors are combined, the highest code wins.
-    fn seconds(&self, counts_maintenance: bool) -> Vec<u8> {
-        let mut seconds = Vec::new();
-        let mut present = 0;
+    fn state_per_second(&self, counts_maintenance: bool) -> Vec<u8> {
+        let mut states = Vec::new();
+        let mut current = 0;
         for (at, verdict) in &self.verdicts {
-            seconds.resize(*at, present);
-            present = verdict.map_or(0, |it| match it {
-                Verdict::Unknown if present >= 5 => 5,
+            states.resize(*at, current);
+            current = verdict.map_or(0, |verdict| match verdict {
+                Verdict::Unknown if current >= 5 => 5,
                 Verdict::Unknown => 1,
                 Verdict::Up => 3,
                 Verdict::Degraded => 4,
                 Verdict::Down => 6,
             });
         }
-        seconds.resize(LENGTH, present);
+        states.resize(HISTORY_SECS, current);
 
-        let [maintenance, excluded, added] = &self.spans;
+        let [maintenance, excluded, manual_outages] = &self.spans;
         for span in maintenance.iter().filter(|_| !counts_maintenance).chain(excluded) {
-            seconds[span.clone()].iter_mut().filter(|it| **it > 0).for_each(|it| *it = 2);
+            states[span.clone()].iter_mut().filter(|state| **state > 0).for_each(|state| *state = 2);
         }
-        added.iter().for_each(|span| seconds[span.clone()].fill(6));
-        seconds[..self.selected.start].fill(0);
-        seconds[self.selected.end..].fill(0);
-        seconds
+        manual_outages.iter().for_each(|span| states[span.clone()].fill(6));
+        states[..self.selected.start].fill(0);
+        states[self.selected.end..].fill(0);
+        states
     }
 
-    fn member(&self, origin: i64) -> MemberPast {
-        let ms = |second: usize| ts(origin + second as i64 * 1_000);
-        let time = |span: &Range<usize>| ms(span.start)..ms(span.end);
-        let changes = Vec::from_iter(self.verdicts.iter().map(|(at, it)| (ms(*at), *it)));
+    fn to_member_history(&self, origin: i64) -> MemberHistory {
+        let to_millis = |second: usize| ts(origin + second as i64 * 1_000);
+        let to_range = |span: &Range<usize>| to_millis(span.start)..to_millis(span.end);
+        let changes = Vec::from_iter(self.verdicts.iter().map(|(at, verdict)| (to_millis(*at), *verdict)));
         let kinds =
             [CorrectionKind::Exclude, CorrectionKind::Outage].into_iter().zip(&self.spans[1..]);
         let corrections = kinds.flat_map(|(kind, spans)| {
             spans.iter().map(move |span| ManualCorrection {
                 id: Default::default(),
                 kind,
-                time: time(span),
+                time: to_range(span),
                 reason: String::new(),
             })
         });
 
-        let past = MonitorPast {
-            record: Timeline::of(&changes).with_unresolved(),
-            maintenance: self.spans[0].iter().map(time).collect(),
+        let history = MonitorHistory {
+            verdicts: Timeline::from_verdicts(&changes).with_unresolved(),
+            maintenance: self.spans[0].iter().map(to_range).collect(),
             corrections: corrections.collect(),
         };
-        MemberPast { past, selected: vec![time(&self.selected)], ..MemberPast::default() }
+        MemberHistory { history, selected: vec![to_range(&self.selected)], ..MemberHistory::default() }
     }
 }
 
@@ -103,28 +103,28 @@ proptest! {
     #![proptest_config(ProptestConfig::with_cases(24))]
 
     #[test]
-    fn budget_equals_a_count_of_seconds(
+    fn budget_matches_per_second_model(
         histories in vec(any_history(), 1..3),
         (zone, start, minutes) in prop::sample::select(&MONTHS[..]),
-        before_end in prop_oneof![Just(1), 1..20 * DAY],
+        before_end in prop_oneof![Just(1), 1..20 * DAY_SECS],
         target in 50i64..100, is_rolling: bool, counts_maintenance: bool,
     ) {
-        let (origin, end) = (parse_rfc3339(start).unwrap() - 86_400_000, DAY + minutes * 60);
+        let (origin, end) = (parse_rfc3339(start).unwrap() - 86_400_000, DAY_SECS + minutes * 60);
         let (second, window) = (end - before_end, if is_rolling { "7d" } else { "month" });
         let now = origin + second as i64 * 1_000;
         let spec: ObjectiveSpec = serde_json::from_value(json!({ "name": "o", "target": target,
             "window": window, "time_zone": zone, "count_maintenance": counts_maintenance })).unwrap();
-        let parts = Vec::from_iter(
-            histories.iter().map(|it| ObjectivePast::of(&spec, it.member(origin), ts(now))),
+        let members = Vec::from_iter(
+            histories.iter().map(|history| ObjectiveHistory::from_member(&spec, history.to_member_history(origin), ts(now))),
         );
-        let timeline = ObjectivePast::worst(&parts).corrected;
-        let budget = Budget::of(&timeline, spec.target, &spec.range(ts(now)), ts(now));
+        let timeline = ObjectiveHistory::merge_worst(&members).corrected;
+        let budget = Budget::from_timeline(&timeline, spec.target, &spec.range(ts(now)), ts(now));
 
-        let all = Vec::from_iter(histories.iter().map(|it| it.seconds(counts_maintenance)));
-        let (first, future) = if is_rolling { (second - 7 * DAY, 0) } else { (DAY, before_end as i64) };
+        let states = Vec::from_iter(histories.iter().map(|history| history.state_per_second(counts_maintenance)));
+        let (first, future) = if is_rolling { (second - 7 * DAY_SECS, 0) } else { (DAY_SECS, before_end as i64) };
         let mut counts = [0i64; 7];
-        for (one, other) in all[0][first..second].iter().zip(&all[all.len() - 1][first..]) {
-            counts[usize::from(*one.max(other))] += 1;
+        for (a, b) in states[0][first..second].iter().zip(&states[states.len() - 1][first..]) {
+            counts[usize::from(*a.max(b))] += 1;
         }
         let (good, bad) = (counts[3] + counts[4], counts[6]);
         let allowed_ms = (good + bad + future) * (100 - target) * 10;
@@ -132,20 +132,20 @@ proptest! {
             (budget.time.down, budget.time.unknown),
             (TimeDelta::from_secs(bad), TimeDelta::from_secs(counts[1] + counts[5]))
         );
-        prop_assert_eq!(budget.time.uptime(), (good * 1_000_000).checked_div(good + bad).map(|it| it as f64 / 1e6));
+        prop_assert_eq!(budget.time.uptime(), (good * 1_000_000).checked_div(good + bad).map(|ppm| ppm as f64 / 1e6));
         prop_assert_eq!(budget.allowed_ms, allowed_ms as f64);
         prop_assert_eq!(budget.status() == ObjectiveStatus::Met, good + bad > 0 && bad * 1_000 <= allowed_ms);
-        let left = (good + bad > 0).then(|| ((allowed_ms - bad * 1_000) * 1_000_000).div_euclid(allowed_ms) as f64 / 1e6);
-        prop_assert_eq!(budget.left(), left);
+        let remaining = (good + bad > 0).then(|| ((allowed_ms - bad * 1_000) * 1_000_000).div_euclid(allowed_ms) as f64 / 1e6);
+        prop_assert_eq!(budget.remaining_fraction(), remaining);
         prop_assert_eq!(
-            budget.curve(&timeline, &(spec.range(ts(now)).start..ts(now))).pop(),
-            Some(left)
+            budget.burn_down_curve(&timeline, &(spec.range(ts(now)).start..ts(now))).pop(),
+            Some(remaining)
         );
     }
 }
 
 #[test]
-fn month_and_its_days_follow_the_clock() {
+fn month_and_day_boundaries_follow_time_zone() {
     for (zone, start, minutes) in MONTHS {
         let start = ts(parse_rfc3339(start).unwrap());
         let month = start..start + TimeDelta::from_mins(minutes as i64);
@@ -160,7 +160,7 @@ fn month_and_its_days_follow_the_clock() {
             (start, month.end)
         );
 
-        let days = Calendar::new(Some(zone)).days(&month);
+        let days = Calendar::new(Some(zone)).split_into_days(&month);
         assert_eq!(days.len(), (minutes + 60) / 1_440, "{zone}");
         assert_eq!(
             days.iter().map(|day| day.end - day.start).sum::<TimeDelta>(),

@@ -1,10 +1,10 @@
 //! Tests for streak counting, region states and quorum voting.
 
 use crate::units::{ms, ts};
-use hyperverge_control_core::assignment::{Slots, seat_names};
+use hyperverge_control_core::assignment::{Slots, voting_region_names};
 use hyperverge_control_core::correlation::{
-    CheckReport, ConfirmationMark, MonitorRegion, Newest, RegionAssignment, RegionState,
-    RegionView, Scope, SlotReport, StateRow, StreakCounter, Taken, Thresholds, Verdict, evaluate,
+    CheckReport, ConfirmationCheckId, MonitorRegion, LatestCheck, RegionAssignment, RegionState,
+    RegionView, Scope, SlotReport, StateRow, StreakCounter, ReportDisposition, Thresholds, Verdict, evaluate,
     view,
 };
 use hyperverge_control_core::ids::ConfirmationId;
@@ -13,11 +13,11 @@ use hyperverge_protocol::monitor::Quorum;
 use hyperverge_protocol::outcome::Outcome;
 use proptest::prelude::*;
 
-const POLICY: Thresholds =
-    Thresholds { fail_after: 2, recover_after: 2, stale_after_ms: TimeDelta::from_secs(90) };
-const STEP_MS: i64 = 10_000;
+const THRESHOLDS: Thresholds =
+    Thresholds { fail_after: 2, recover_after: 2, stale_after: TimeDelta::from_secs(90) };
+const INTERVAL_MS: i64 = 10_000;
 
-fn sight(slot: i64, outcome: Outcome) -> SlotReport {
+fn check_report(slot: i64, outcome: Outcome) -> SlotReport {
     let reason = match outcome {
         Outcome::Ok => None,
         Outcome::Degraded => Some("latency"),
@@ -28,7 +28,7 @@ fn sight(slot: i64, outcome: Outcome) -> SlotReport {
     SlotReport::Check(CheckReport {
         slot,
         confirmation: None,
-        started_at: ts(slot * STEP_MS),
+        started_at: ts(slot * INTERVAL_MS),
         outcome,
         reason: reason.map(str::to_owned),
         message: None,
@@ -38,23 +38,23 @@ fn sight(slot: i64, outcome: Outcome) -> SlotReport {
 
 /// Feeds `outcomes` to a healthy region in consecutive slots, and returns the region's state after
 /// each.
-fn states(outcomes: &[Outcome]) -> Vec<RegionState> {
-    let newest = Newest { slot: 99, started_at: ts(99 * STEP_MS) };
-    let mut track = StreakCounter::new(1, POLICY, None, Some(newest));
+fn states_after(outcomes: &[Outcome]) -> Vec<RegionState> {
+    let latest = LatestCheck { slot: 99, started_at: ts(99 * INTERVAL_MS) };
+    let mut counter = StreakCounter::new(1, THRESHOLDS, None, Some(latest));
     (100..)
         .zip(outcomes)
         .map(|(slot, outcome)| {
-            assert_eq!(track.step(&sight(slot, *outcome), ts(slot * STEP_MS)), Taken::Counted);
-            track.clone().into_row().map_or(RegionState::Up, |row| row.state)
+            assert_eq!(counter.record(&check_report(slot, *outcome), ts(slot * INTERVAL_MS)), ReportDisposition::Counted);
+            counter.clone().into_row().map_or(RegionState::Up, |row| row.state)
         })
         .collect()
 }
 
 #[test]
-fn streaks_move_a_region_and_anything_else_breaks_them() {
+fn region_state_changes_only_after_unbroken_streak() {
     use Outcome::{Degraded as G, Fail as F, Ok as O, Policy as P, Unsupported as N};
     use RegionState::{Degraded as Slow, Down, Unknown, Up};
-    for (outcomes, wanted) in [
+    for (outcomes, expected) in [
         (vec![F, O, F, O], vec![Up, Up, Up, Up]),
         (vec![F, F, O, F, O, O, O], vec![Up, Down, Down, Down, Down, Up, Up]),
         (vec![F, G, F, F], vec![Up, Up, Up, Down]),
@@ -66,107 +66,107 @@ fn streaks_move_a_region_and_anything_else_breaks_them() {
         (vec![N, N, O, O], vec![Up, Unknown, Up, Up]),
         (vec![F, F, P, P, F, F], vec![Up, Down, Down, Unknown, Unknown, Down]),
     ] {
-        assert_eq!(states(&outcomes), wanted, "{outcomes:?}");
+        assert_eq!(states_after(&outcomes), expected, "{outcomes:?}");
     }
 }
 
 #[test]
-fn a_fresh_monitor_is_up_with_one_success_and_down_only_with_a_streak() {
-    let mut track = StreakCounter::new(1, POLICY, None, None);
-    track.step(&sight(5, Outcome::Fail), ts(50_000));
-    let row = track.clone().into_row().unwrap();
+fn new_monitor_needs_one_success_or_failure_streak() {
+    let mut counter = StreakCounter::new(1, THRESHOLDS, None, None);
+    counter.record(&check_report(5, Outcome::Fail), ts(50_000));
+    let row = counter.clone().into_row().unwrap();
     assert_eq!((row.state, row.failures), (RegionState::Unknown, 1));
-    track.step(&sight(6, Outcome::Fail), ts(60_000));
-    let row = track.into_row().unwrap();
+    counter.record(&check_report(6, Outcome::Fail), ts(60_000));
+    let row = counter.into_row().unwrap();
     assert_eq!((row.state, row.since), (RegionState::Down, Some(ts(50_000))));
 
-    let mut track = StreakCounter::new(1, POLICY, None, None);
-    track.step(&sight(5, Outcome::Ok), ts(50_000));
-    assert_eq!(track.clone().into_row(), None);
-    track.step(&sight(6, Outcome::Fail), ts(60_000));
-    assert_eq!(track.into_row().unwrap().state, RegionState::Up);
+    let mut counter = StreakCounter::new(1, THRESHOLDS, None, None);
+    counter.record(&check_report(5, Outcome::Ok), ts(50_000));
+    assert_eq!(counter.clone().into_row(), None);
+    counter.record(&check_report(6, Outcome::Fail), ts(60_000));
+    assert_eq!(counter.into_row().unwrap().state, RegionState::Up);
 }
 
 #[test]
-fn late_and_disordered_steps_are_history() {
-    let newest = Newest { slot: 10, started_at: ts(100_000) };
-    let mut track = StreakCounter::new(1, POLICY, None, Some(newest));
-    assert_eq!(track.step(&sight(10, Outcome::Fail), ts(100_000)), Taken::History);
-    assert_eq!(track.step(&sight(9, Outcome::Fail), ts(100_000)), Taken::History);
-    assert_eq!(track.step(&sight(11, Outcome::Fail), ts(710_001)), Taken::History);
-    assert_eq!(track.clone().into_row(), None);
-    assert_eq!(track.step(&sight(11, Outcome::Fail), ts(710_000)), Taken::Counted);
+fn late_and_out_of_order_reports_are_ignored() {
+    let latest = LatestCheck { slot: 10, started_at: ts(100_000) };
+    let mut counter = StreakCounter::new(1, THRESHOLDS, None, Some(latest));
+    assert_eq!(counter.record(&check_report(10, Outcome::Fail), ts(100_000)), ReportDisposition::HistoryOnly);
+    assert_eq!(counter.record(&check_report(9, Outcome::Fail), ts(100_000)), ReportDisposition::HistoryOnly);
+    assert_eq!(counter.record(&check_report(11, Outcome::Fail), ts(710_001)), ReportDisposition::HistoryOnly);
+    assert_eq!(counter.clone().into_row(), None);
+    assert_eq!(counter.record(&check_report(11, Outcome::Fail), ts(710_000)), ReportDisposition::Counted);
 }
 
 #[test]
-fn confirmation_checks_count_once_and_take_no_slot() {
+fn confirmation_checks_count_once_without_advancing_slot() {
     let confirmation = |id: u128, index, started_at, outcome| {
-        let SlotReport::Check(sight) = sight(10, outcome) else { unreachable!() };
-        let confirmation = Some(ConfirmationMark { id: ConfirmationId::from_u128(id), index });
-        SlotReport::Check(CheckReport { confirmation, started_at, ..sight })
+        let SlotReport::Check(base) = check_report(10, outcome) else { unreachable!() };
+        let confirmation = Some(ConfirmationCheckId { id: ConfirmationId::from_u128(id), index });
+        SlotReport::Check(CheckReport { confirmation, started_at, ..base })
     };
-    let newest = Newest { slot: 10, started_at: ts(100_000) };
-    let mut track = StreakCounter::new(1, POLICY, None, Some(newest));
-    let step = |track: &mut StreakCounter, step: SlotReport| track.step(&step, ts(115_000));
+    let latest = LatestCheck { slot: 10, started_at: ts(100_000) };
+    let mut counter = StreakCounter::new(1, THRESHOLDS, None, Some(latest));
+    let step = |counter: &mut StreakCounter, step: SlotReport| counter.record(&step, ts(115_000));
     let fail = Outcome::Fail;
 
     assert_eq!(
-        step(&mut track, confirmation(1, 1, ts(99_999), fail)),
-        Taken::History,
+        step(&mut counter, confirmation(1, 1, ts(99_999), fail)),
+        ReportDisposition::HistoryOnly,
         "asked before it"
     );
-    assert_eq!(step(&mut track, confirmation(1, 1, ts(102_000), fail)), Taken::Counted);
+    assert_eq!(step(&mut counter, confirmation(1, 1, ts(102_000), fail)), ReportDisposition::Counted);
     assert_eq!(
-        step(&mut track, confirmation(1, 1, ts(103_000), fail)),
-        Taken::History,
+        step(&mut counter, confirmation(1, 1, ts(103_000), fail)),
+        ReportDisposition::HistoryOnly,
         "a second copy"
     );
-    assert_eq!(track.clone().into_row().unwrap().state, RegionState::Up);
-    assert_eq!(step(&mut track, confirmation(1, 2, ts(103_000), fail)), Taken::Counted);
-    let row = track.clone().into_row().unwrap();
+    assert_eq!(counter.clone().into_row().unwrap().state, RegionState::Up);
+    assert_eq!(step(&mut counter, confirmation(1, 2, ts(103_000), fail)), ReportDisposition::Counted);
+    let row = counter.clone().into_row().unwrap();
     assert_eq!((row.state, row.since), (RegionState::Down, Some(ts(102_000))));
-    assert_eq!((row.newest_slot, row.newest_at), (10, Some(ts(103_000))));
+    assert_eq!((row.latest_slot, row.latest_check_at), (10, Some(ts(103_000))));
 
-    assert_eq!(step(&mut track, confirmation(2, 1, ts(104_000), Outcome::Ok)), Taken::Counted);
+    assert_eq!(step(&mut counter, confirmation(2, 1, ts(104_000), Outcome::Ok)), ReportDisposition::Counted);
     // A slot's scheduled check still counts after confirmation checks that ran during the previous
     // slot.
-    assert_eq!(step(&mut track, sight(11, Outcome::Ok)), Taken::Counted);
-    assert_eq!(track.into_row().unwrap().state, RegionState::Up);
+    assert_eq!(step(&mut counter, check_report(11, Outcome::Ok)), ReportDisposition::Counted);
+    assert_eq!(counter.into_row().unwrap().state, RegionState::Up);
 
-    let mut steady = StreakCounter::new(1, POLICY, None, Some(newest));
-    assert_eq!(step(&mut steady, confirmation(1, 1, ts(102_000), Outcome::Ok)), Taken::Counted);
+    let mut steady = StreakCounter::new(1, THRESHOLDS, None, Some(latest));
+    assert_eq!(step(&mut steady, confirmation(1, 1, ts(102_000), Outcome::Ok)), ReportDisposition::Counted);
     assert_eq!(steady.into_row(), None, "steady success writes no row");
 }
 
 #[test]
-fn what_comes_together_counts_in_the_order_of_its_starts() {
-    let SlotReport::Check(own) = sight(11, Outcome::Ok) else { unreachable!() };
-    let own = CheckReport { started_at: ts(110_400), ..own };
-    let confirmation = Some(ConfirmationMark { id: ConfirmationId::from_u128(1), index: 2 });
-    let asked = CheckReport { confirmation, started_at: ts(110_300), ..own.clone() };
+fn batched_reports_are_counted_in_start_order() {
+    let SlotReport::Check(scheduled) = check_report(11, Outcome::Ok) else { unreachable!() };
+    let scheduled = CheckReport { started_at: ts(110_400), ..scheduled };
+    let confirmation = Some(ConfirmationCheckId { id: ConfirmationId::from_u128(1), index: 2 });
+    let confirmation_check = CheckReport { confirmation, started_at: ts(110_300), ..scheduled.clone() };
     // Both checks belong to the same slot, and the scheduled check started after the confirmation
     // check.
-    let mut steps = [SlotReport::Check(own), SlotReport::Check(asked)];
-    steps.sort_by_key(SlotReport::order);
+    let mut reports = [SlotReport::Check(scheduled), SlotReport::Check(confirmation_check)];
+    reports.sort_by_key(SlotReport::sort_key);
 
-    let newest = Newest { slot: 10, started_at: ts(100_000) };
-    let mut track = StreakCounter::new(1, POLICY, None, Some(newest));
-    let all: Vec<_> = steps.iter().map(|step| track.step(step, ts(111_000))).collect();
-    assert_eq!(all, [Taken::Counted; 2]);
+    let latest = LatestCheck { slot: 10, started_at: ts(100_000) };
+    let mut counter = StreakCounter::new(1, THRESHOLDS, None, Some(latest));
+    let results: Vec<_> = reports.iter().map(|report| counter.record(report, ts(111_000))).collect();
+    assert_eq!(results, [ReportDisposition::Counted; 2]);
 }
 
 #[test]
-fn a_gap_or_another_revision_ends_a_streak() {
+fn gap_or_new_revision_resets_streak() {
     let row = StateRow {
         revision: 1,
         state: RegionState::Up,
         since: None,
         failures: 1,
         successes: 0,
-        streak_began: Some(ts(100_000)),
-        newest_slot: 10,
-        newest_at: None,
-        broken_at: None,
+        streak_started_at: Some(ts(100_000)),
+        latest_slot: 10,
+        latest_check_at: None,
+        streak_broken_at: None,
         confirmation: None,
         observed_at: Some(ts(100_000)),
         reason: Some("connect_refused".into()),
@@ -174,107 +174,107 @@ fn a_gap_or_another_revision_ends_a_streak() {
         failure: None,
     };
 
-    let mut near = StreakCounter::new(1, POLICY, Some(row.clone()), None);
-    near.step(&sight(19, Outcome::Fail), ts(190_000));
-    assert_eq!(near.into_row().unwrap().state, RegionState::Down);
+    let mut short_gap = StreakCounter::new(1, THRESHOLDS, Some(row.clone()), None);
+    short_gap.record(&check_report(19, Outcome::Fail), ts(190_000));
+    assert_eq!(short_gap.into_row().unwrap().state, RegionState::Down);
 
-    let mut far = StreakCounter::new(1, POLICY, Some(row.clone()), None);
-    far.step(&sight(20, Outcome::Fail), ts(200_000));
-    let after = far.into_row().unwrap();
-    assert_eq!((after.state, after.failures), (RegionState::Unknown, 1));
+    let mut long_gap = StreakCounter::new(1, THRESHOLDS, Some(row.clone()), None);
+    long_gap.record(&check_report(20, Outcome::Fail), ts(200_000));
+    let after_gap = long_gap.into_row().unwrap();
+    assert_eq!((after_gap.state, after_gap.failures), (RegionState::Unknown, 1));
 
-    let mut other = StreakCounter::new(2, POLICY, Some(row), None);
-    other.step(&sight(11, Outcome::Fail), ts(110_000));
-    assert_eq!(other.into_row().unwrap().failures, 1);
+    let mut new_revision = StreakCounter::new(2, THRESHOLDS, Some(row), None);
+    new_revision.record(&check_report(11, Outcome::Fail), ts(110_000));
+    assert_eq!(new_revision.into_row().unwrap().failures, 1);
 }
 
 #[test]
-fn a_recovered_region_keeps_its_row_for_one_more_success() {
-    let newest = Newest { slot: 1, started_at: ts(10_000) };
-    let mut track = StreakCounter::new(1, POLICY, None, Some(newest));
+fn recovered_region_keeps_row_until_next_success() {
+    let latest = LatestCheck { slot: 1, started_at: ts(10_000) };
+    let mut counter = StreakCounter::new(1, THRESHOLDS, None, Some(latest));
     for (slot, outcome) in (2..).zip([Outcome::Fail, Outcome::Fail, Outcome::Ok, Outcome::Ok]) {
-        track.step(&sight(slot, outcome), ts(slot * STEP_MS));
+        counter.record(&check_report(slot, outcome), ts(slot * INTERVAL_MS));
     }
-    let row = track.clone().into_row().unwrap();
+    let row = counter.clone().into_row().unwrap();
     assert_eq!((row.state, row.since, row.reason), (RegionState::Up, Some(ts(40_000)), None));
-    track.step(&sight(6, Outcome::Ok), ts(60_000));
-    assert_eq!(track.into_row(), None);
+    counter.record(&check_report(6, Outcome::Ok), ts(60_000));
+    assert_eq!(counter.into_row(), None);
 }
 
-fn seat(complete_through: Option<i64>, row: Option<StateRow>) -> MonitorRegion {
+fn assigned_region(complete_through: Option<i64>, row: Option<StateRow>) -> MonitorRegion {
     MonitorRegion {
         region: "eu".into(),
         region_id: None,
-        held: Some(RegionAssignment {
+        assignment: Some(RegionAssignment {
             revision: 1,
             first_slot: 10,
-            slots: Slots { anchor_ms: ts(0), interval_ms: ms(STEP_MS), first_due_ms: None },
-            predecessor_through: None,
+            slots: Slots { anchor_ms: ts(0), interval_ms: ms(INTERVAL_MS), first_due_ms: None },
+            predecessor_complete_through: None,
             complete_through: complete_through.map(ts),
             distrusted: false,
         }),
         row,
-        differs: None,
-        no_vote: None,
-        rate: None,
+        mismatch: None,
+        vote_exclusion: None,
+        failure_rate: None,
     }
 }
 
-fn judged(seat: &MonitorRegion, now: i64) -> (RegionState, Option<String>) {
-    let view = view(seat, POLICY.stale_after_ms, ts(now));
+fn state_and_reason(region: &MonitorRegion, now: i64) -> (RegionState, Option<String>) {
+    let view = view(region, THRESHOLDS.stale_after, ts(now));
     (view.state, view.reason)
 }
 
 #[test]
-fn nobody_looked_is_never_up() {
+fn region_without_fresh_results_is_unknown() {
     let unknown = |reason: &str| (RegionState::Unknown, Some(reason.to_owned()));
-    let nobody = MonitorRegion { held: None, ..seat(None, None) };
-    assert_eq!(judged(&nobody, 0), unknown("unassigned"));
-    assert_eq!(judged(&seat(None, None), 100_000), unknown("pending"));
-    assert_eq!(judged(&seat(Some(99_999), None), 100_000), unknown("pending"));
-    assert_eq!(judged(&seat(Some(100_000), None), 190_000), (RegionState::Up, None));
-    assert_eq!(judged(&seat(Some(100_000), None), 190_001), unknown("silent"));
+    let unassigned = MonitorRegion { assignment: None, ..assigned_region(None, None) };
+    assert_eq!(state_and_reason(&unassigned, 0), unknown("unassigned"));
+    assert_eq!(state_and_reason(&assigned_region(None, None), 100_000), unknown("pending"));
+    assert_eq!(state_and_reason(&assigned_region(Some(99_999), None), 100_000), unknown("pending"));
+    assert_eq!(state_and_reason(&assigned_region(Some(100_000), None), 190_000), (RegionState::Up, None));
+    assert_eq!(state_and_reason(&assigned_region(Some(100_000), None), 190_001), unknown("silent"));
 
     // After a handover, the previous agent's results count until the new agent's first slot is due.
-    let mut handed = seat(Some(99_999), None);
-    handed.held.as_mut().unwrap().predecessor_through = Some(ts(95_000));
-    assert_eq!(judged(&handed, 100_000), (RegionState::Up, None));
-    assert_eq!(judged(&handed, 185_001), unknown("silent"));
+    let mut handed_over = assigned_region(Some(99_999), None);
+    handed_over.assignment.as_mut().unwrap().predecessor_complete_through = Some(ts(95_000));
+    assert_eq!(state_and_reason(&handed_over, 100_000), (RegionState::Up, None));
+    assert_eq!(state_and_reason(&handed_over, 185_001), unknown("silent"));
 }
 
 #[test]
-fn what_a_clock_that_was_set_back_dated_later_than_now_says_nothing() {
-    let judged = |now| judged(&seat(Some(400_000), None), now);
-    assert_eq!(judged(310_000), (RegionState::Up, None));
-    assert_eq!(judged(309_999), (RegionState::Unknown, Some("silent".to_owned())));
+fn future_results_are_ignored_after_clock_set_back() {
+    let state_at = |now| state_and_reason(&assigned_region(Some(400_000), None), now);
+    assert_eq!(state_at(310_000), (RegionState::Up, None));
+    assert_eq!(state_at(309_999), (RegionState::Unknown, Some("silent".to_owned())));
 }
 
 #[test]
-fn missed_slots_make_a_region_unknown_once_the_last_look_is_stale() {
-    let newest = Newest { slot: 10, started_at: ts(100_000) };
-    let mut track = StreakCounter::new(1, POLICY, None, Some(newest));
-    track
-        .step(&SlotReport::Missed { last_slot: 25, reason: "missed_overload".into() }, ts(250_000));
-    let row = track.clone().into_row();
-    let at = |now| judged(&seat(Some(now), row.clone()), now);
-    assert_eq!(at(190_000), (RegionState::Up, None));
-    assert_eq!(at(190_001), (RegionState::Unknown, Some("missed".into())));
+fn missed_slots_make_region_unknown_once_stale() {
+    let latest = LatestCheck { slot: 10, started_at: ts(100_000) };
+    let mut counter = StreakCounter::new(1, THRESHOLDS, None, Some(latest));
+    counter
+        .record(&SlotReport::Missed { last_slot: 25, reason: "missed_overload".into() }, ts(250_000));
+    let row = counter.clone().into_row();
+    let state_at = |now| state_and_reason(&assigned_region(Some(now), row.clone()), now);
+    assert_eq!(state_at(190_000), (RegionState::Up, None));
+    assert_eq!(state_at(190_001), (RegionState::Unknown, Some("missed".into())));
 
-    track.step(&sight(26, Outcome::Ok), ts(260_000));
-    let row = track.into_row();
-    assert_eq!(judged(&seat(Some(260_000), row), 260_000).0, RegionState::Up);
+    counter.record(&check_report(26, Outcome::Ok), ts(260_000));
+    let row = counter.into_row();
+    assert_eq!(state_and_reason(&assigned_region(Some(260_000), row), 260_000).0, RegionState::Up);
 }
 
 #[test]
-fn seats_are_what_the_specification_names() {
-    let known = ["b", "a"];
-    let named = seat_names(["z", "a"].into_iter(), known.into_iter());
-    assert_eq!(named.into_iter().collect::<Vec<_>>(), ["a", "z"]);
-    let every = seat_names(["*"].into_iter(), known.into_iter());
-    assert_eq!(every.into_iter().collect::<Vec<_>>(), ["a", "b"]);
+fn voting_regions_follow_spec_and_expand_wildcard() {
+    let existing = ["b", "a"];
+    let explicit = voting_region_names(["z", "a"].into_iter(), existing.into_iter());
+    assert_eq!(explicit.into_iter().collect::<Vec<_>>(), ["a", "z"]);
+    let wildcard = voting_region_names(["*"].into_iter(), existing.into_iter());
+    assert_eq!(wildcard.into_iter().collect::<Vec<_>>(), ["a", "b"]);
 }
 
-fn region(state: RegionState, since: Option<i64>) -> RegionView {
+fn region_view(state: RegionState, since: Option<i64>) -> RegionView {
     let reason = (state == RegionState::Down).then(|| "status".to_owned());
     RegionView {
         region: "r".into(),
@@ -288,7 +288,7 @@ fn region(state: RegionState, since: Option<i64>) -> RegionView {
 }
 
 #[test]
-fn verdicts_scopes_and_when_they_began() {
+fn evaluation_derives_verdict_scope_and_start_time() {
     use RegionState::{Degraded as G, Down as D, Unknown as U, Up as O};
     for (states, verdict, scope) in [
         (vec![O, O, O], Verdict::Up, None),
@@ -305,29 +305,29 @@ fn verdicts_scopes_and_when_they_began() {
         (vec![D, O], Verdict::Up, Some(Scope::Local)),
         (vec![], Verdict::Unknown, None),
     ] {
-        let regions = states.iter().map(|state| region(*state, None)).collect();
-        let judged = evaluate(regions, Quorum::Majority);
-        assert_eq!((judged.verdict, judged.scope), (verdict, scope), "{states:?}");
+        let regions = states.iter().map(|state| region_view(*state, None)).collect();
+        let evaluation = evaluate(regions, Quorum::Majority);
+        assert_eq!((evaluation.verdict, evaluation.scope), (verdict, scope), "{states:?}");
     }
 
-    let began = [region(D, Some(30)), region(D, Some(10)), region(D, Some(20))];
-    assert_eq!(evaluate(began.to_vec(), Quorum::Majority).since, Some(ts(20)));
+    let all_down = [region_view(D, Some(30)), region_view(D, Some(10)), region_view(D, Some(20))];
+    assert_eq!(evaluate(all_down.to_vec(), Quorum::Majority).since, Some(ts(20)));
 
-    let dark = [U, U, O, D].map(|state| region(state, (state != O).then_some(10)));
-    let mut dark = dark.to_vec();
-    (dark[0].since, dark[1].since) = (Some(ts(30)), Some(ts(20)));
+    let missing_data = [U, U, O, D].map(|state| region_view(state, (state != O).then_some(10)));
+    let mut missing_data = missing_data.to_vec();
+    (missing_data[0].since, missing_data[1].since) = (Some(ts(30)), Some(ts(20)));
     assert_eq!(
-        evaluate(dark, Quorum::Majority).since,
+        evaluate(missing_data, Quorum::Majority).since,
         Some(ts(30)),
         "two silent and one down of 3"
     );
 
-    let back = [region(D, Some(5)), region(O, Some(70)), region(O, None)];
-    assert_eq!(evaluate(back.to_vec(), Quorum::Majority).since, Some(ts(70)));
+    let recovered = [region_view(D, Some(5)), region_view(O, Some(70)), region_view(O, None)];
+    assert_eq!(evaluate(recovered.to_vec(), Quorum::Majority).since, Some(ts(70)));
 }
 
 #[test]
-fn what_each_quorum_needs() {
+fn each_quorum_type_requires_expected_vote_count() {
     use RegionState::{Down as D, Unknown as U, Up as O};
     for (quorum, needed) in [
         (Quorum::Any, 1),
@@ -337,52 +337,52 @@ fn what_each_quorum_needs() {
         (Quorum::Count(0), 1),
     ] {
         for down in 0..=4u32 {
-            let state = |index: u32| region(if index < down { D } else { O }, None);
-            let judged = evaluate((0..4).map(state).collect(), quorum);
+            let state = |index: u32| region_view(if index < down { D } else { O }, None);
+            let evaluation = evaluate((0..4).map(state).collect(), quorum);
             let verdict = if down >= needed { Verdict::Down } else { Verdict::Up };
             assert_eq!(
-                (judged.needed, judged.verdict),
+                (evaluation.quorum, evaluation.verdict),
                 (needed, verdict),
                 "{quorum:?}, {down} down"
             );
 
             // A region without data casts no vote, but the verdict is unknown if its vote could
             // complete the quorum.
-            let mut dark: Vec<RegionView> = (0..4).map(state).collect();
-            dark[3].state = U;
+            let mut missing_data: Vec<RegionView> = (0..4).map(state).collect();
+            missing_data[3].state = U;
             let votes = down.min(3);
-            let judged = evaluate(dark, quorum);
+            let evaluation = evaluate(missing_data, quorum);
             let verdict = match (votes >= needed, votes + 1 >= needed) {
                 (true, _) => Verdict::Down,
                 (false, true) => Verdict::Unknown,
                 (false, false) => Verdict::Up,
             };
-            assert_eq!((judged.down, judged.verdict), (votes, verdict), "{quorum:?}, {down} down");
+            assert_eq!((evaluation.down, evaluation.verdict), (votes, verdict), "{quorum:?}, {down} down");
         }
     }
 }
 
 #[test]
-fn quorum_above_the_regions_is_not_lowered() {
-    let regions = (0..4).map(|_| region(RegionState::Down, None));
-    let judged = evaluate(regions.collect(), Quorum::Count(9));
-    assert_eq!((judged.needed, judged.verdict), (9, Verdict::Unknown));
+fn quorum_larger_than_region_count_is_not_lowered() {
+    let regions = (0..4).map(|_| region_view(RegionState::Down, None));
+    let evaluation = evaluate(regions.collect(), Quorum::Count(9));
+    assert_eq!((evaluation.quorum, evaluation.verdict), (9, Verdict::Unknown));
 }
 
 #[test]
-fn what_casts_no_vote_does_not_say_why_a_region_is_down() {
+fn policy_result_is_not_reported_as_failure_reason() {
     use Outcome::{Fail, Policy};
-    let newest = Newest { slot: 99, started_at: ts(99 * STEP_MS) };
-    let mut track = StreakCounter::new(1, POLICY, None, Some(newest));
+    let latest = LatestCheck { slot: 99, started_at: ts(99 * INTERVAL_MS) };
+    let mut counter = StreakCounter::new(1, THRESHOLDS, None, Some(latest));
     for (slot, outcome) in (100..).zip([Fail, Fail, Policy]) {
-        track.step(&sight(slot, outcome), ts(slot * STEP_MS));
+        counter.record(&check_report(slot, outcome), ts(slot * INTERVAL_MS));
     }
 
-    let now = 102 * STEP_MS;
-    let mut seat = seat(Some(now), track.into_row());
-    seat.held.as_mut().unwrap().first_slot = 90;
-    let seen = view(&seat, POLICY.stale_after_ms, ts(now));
-    assert_eq!((seen.state, seen.reason, seen.message), (RegionState::Down, None, None));
+    let now = 102 * INTERVAL_MS;
+    let mut assigned = assigned_region(Some(now), counter.into_row());
+    assigned.assignment.as_mut().unwrap().first_slot = 90;
+    let actual = view(&assigned, THRESHOLDS.stale_after, ts(now));
+    assert_eq!((actual.state, actual.reason, actual.message), (RegionState::Down, None, None));
 }
 
 fn any_state() -> impl Strategy<Value = RegionState> {
@@ -414,16 +414,16 @@ fn any_outcome() -> impl Strategy<Value = Outcome> {
 
 proptest! {
     #[test]
-    fn trouble_on_our_side_never_makes_a_quorum_easier(
+    fn losing_region_data_never_lowers_quorum(
         states in proptest::collection::vec(any_state(), 1..9), quorum in any_quorum(), silenced in 0usize..9,
     ) {
-        let regions: Vec<_> = states.iter().map(|state| region(*state, None)).collect();
+        let regions: Vec<_> = states.iter().map(|state| region_view(*state, None)).collect();
         let before = evaluate(regions.clone(), quorum);
-        let mut fewer = regions;
-        let at = silenced % fewer.len();
-        fewer[at] = region(RegionState::Unknown, None);
-        let after = evaluate(fewer, quorum);
-        prop_assert_eq!(before.needed, after.needed);
+        let mut with_unknown = regions;
+        let index = silenced % with_unknown.len();
+        with_unknown[index] = region_view(RegionState::Unknown, None);
+        let after = evaluate(with_unknown, quorum);
+        prop_assert_eq!(before.quorum, after.quorum);
         for verdict in [Verdict::Down, Verdict::Up] {
             prop_assert!(after.verdict != verdict || before.verdict == verdict
                 || (verdict == Verdict::Up && before.verdict == Verdict::Degraded));
@@ -431,43 +431,43 @@ proptest! {
     }
 
     #[test]
-    fn down_means_a_streak_of_failures_and_counters_exclude_each_other(
+    fn state_changes_require_full_streak(
         outcomes in proptest::collection::vec(any_outcome(), 1..60), fail_after in 1u32..5, recover_after in 1u32..5,
     ) {
-        let policy = Thresholds { fail_after, recover_after, stale_after_ms: ms(90_000) };
-        let mut track = StreakCounter::new(1, policy, None, None);
-        let mut before = RegionState::Unknown;
+        let policy = Thresholds { fail_after, recover_after, stale_after: ms(90_000) };
+        let mut counter = StreakCounter::new(1, policy, None, None);
+        let mut previous = RegionState::Unknown;
         for (slot, outcome) in (1i64..).zip(&outcomes) {
-            track.step(&sight(slot, *outcome), ts(slot * STEP_MS));
-            let row = track.clone().into_row();
+            counter.record(&check_report(slot, *outcome), ts(slot * INTERVAL_MS));
+            let row = counter.clone().into_row();
             let state = row.as_ref().map_or(RegionState::Up, |row| row.state);
             if let Some(row) = &row { prop_assert!(row.failures == 0 || row.successes == 0); }
-            let streak = |wanted: fn(&Outcome) -> bool| {
-                let seen = &outcomes[..usize::try_from(slot).unwrap()];
-                seen.iter().rev().take_while(|outcome| wanted(outcome)).count()
+            let streak_len = |predicate: fn(&Outcome) -> bool| {
+                let processed = &outcomes[..usize::try_from(slot).unwrap()];
+                processed.iter().rev().take_while(|outcome| predicate(outcome)).count()
             };
-            let failing = streak(|outcome| *outcome == Outcome::Fail);
-            if state == RegionState::Down && before != state { prop_assert!(failing >= fail_after as usize); }
+            let failing = streak_len(|outcome| *outcome == Outcome::Fail);
+            if state == RegionState::Down && previous != state { prop_assert!(failing >= fail_after as usize); }
             if failing >= fail_after as usize { prop_assert_eq!(state, RegionState::Down); }
-            if before == RegionState::Down && state == RegionState::Up {
-                let well = streak(|outcome| matches!(outcome, Outcome::Ok | Outcome::Degraded));
-                prop_assert!(well >= recover_after as usize);
+            if previous == RegionState::Down && state == RegionState::Up {
+                let successes = streak_len(|outcome| matches!(outcome, Outcome::Ok | Outcome::Degraded));
+                prop_assert!(successes >= recover_after as usize);
             }
-            before = state;
+            previous = state;
         }
     }
 
     #[test]
-    fn a_replay_changes_nothing(
-        outcomes in proptest::collection::vec(any_outcome(), 1..30), again in proptest::collection::vec(0usize..30, 0..30),
+    fn duplicate_reports_do_not_change_state(
+        outcomes in proptest::collection::vec(any_outcome(), 1..30), duplicates in proptest::collection::vec(0usize..30, 0..30),
     ) {
-        let steps: Vec<_> = (1i64..).zip(&outcomes).map(|(slot, outcome)| sight(slot, *outcome)).collect();
-        let mut track = StreakCounter::new(1, POLICY, None, None);
-        for step in &steps { track.step(step, ts(300_000)); }
-        let row = track.clone().into_row();
-        for index in again {
-            prop_assert_eq!(track.step(&steps[index % steps.len()], ts(300_000)), Taken::History);
+        let reports: Vec<_> = (1i64..).zip(&outcomes).map(|(slot, outcome)| check_report(slot, *outcome)).collect();
+        let mut counter = StreakCounter::new(1, THRESHOLDS, None, None);
+        for report in &reports { counter.record(report, ts(300_000)); }
+        let row = counter.clone().into_row();
+        for index in duplicates {
+            prop_assert_eq!(counter.record(&reports[index % reports.len()], ts(300_000)), ReportDisposition::HistoryOnly);
         }
-        prop_assert_eq!(track.into_row(), row);
+        prop_assert_eq!(counter.into_row(), row);
     }
 }

@@ -7,14 +7,14 @@ use hyperverge_control_core::correlation::{
     Evaluation, RegionState, RegionView, Scope, Verdict, evaluate,
 };
 use hyperverge_control_core::explain::{
-    At, HeadlineInput, NoticeStands, NotificationState, Replayed, Stored, decided_again,
-    incident_headline, votes, why_at,
+    MonitorAtTime, HeadlineInput, NoticeStatus, NotificationState, ReplayOutcome, StoredDecision, replay_decision,
+    incident_headline, explain_votes, explain_notification_state,
 };
 use hyperverge_control_core::ids::RegionId;
 use hyperverge_control_core::incident::{
-    Change, Ending, Input, Open, OutagePhase, end, flap, fleet::region_offline, follow, plan,
+    Change, ClosureReason, Input, OpenIncident, OutagePhase, close_unrecovered, flap, fleet::region_offline, reconcile, plan,
 };
-use hyperverge_control_core::liveness::{self, SilentRegion};
+use hyperverge_control_core::liveness::{self, OfflineRegion};
 use hyperverge_control_core::notification::DeliveryState;
 use hyperverge_control_core::time::Timestamp;
 use hyperverge_protocol::monitor::{MonitorSpec, Quorum};
@@ -24,7 +24,7 @@ use std::collections::BTreeMap;
 
 const NOW: Timestamp = Timestamp::from_millis(1_769_860_800_000);
 
-fn view(index: usize, state: RegionState) -> RegionView {
+fn region_view(index: usize, state: RegionState) -> RegionView {
     let reason = match state {
         RegionState::Up => None,
         RegionState::Unknown => Some("silent"),
@@ -41,35 +41,35 @@ fn view(index: usize, state: RegionState) -> RegionView {
     }
 }
 
-fn vote(states: &[RegionState]) -> Evaluation {
-    let views = states.iter().enumerate().map(|(index, state)| view(index, *state)).collect();
+fn evaluate_states(states: &[RegionState]) -> Evaluation {
+    let views = states.iter().enumerate().map(|(index, state)| region_view(index, *state)).collect();
     evaluate(views, Quorum::Majority)
 }
 
-fn input(states: &[RegionState], open: Option<Open>) -> Input {
+fn incident_input(states: &[RegionState], open_incident: Option<OpenIncident>) -> Input {
     Input {
         name: "shop".into(),
-        open,
-        evaluation: vote(states),
-        group_wait_ms: ms(5_000),
+        open_incident,
+        evaluation: evaluate_states(states),
+        group_wait: ms(5_000),
         labels: BTreeMap::new(),
-        flap: flap::Rule::default(),
-        turns: Vec::new(),
+        flap: flap::FlapRule::default(),
+        transitions: Vec::new(),
         settle_until: None,
-        wait_ended_by: None,
+        settle_skipped_by: None,
         unknown_since: None,
         recovered_at: None,
-        recheck_ms: None,
-        notify_after_ms: None,
-        is_rate_off: false,
+        recovery_window: None,
+        notify_after: None,
+        failure_rate_disabled: false,
         rule: None,
-        revoked: Default::default(),
+        revoked_regions: Default::default(),
     }
 }
 
 /// Combines a change and its evidence into the event that would be stored.
-fn stored<'a>(change: &'a Change, evidence: &'a Value) -> Stored<'a> {
-    Stored {
+fn stored_event<'a>(change: &'a Change, evidence: &'a Value) -> StoredDecision<'a> {
+    StoredDecision {
         kind: change.kind().as_str(),
         at: NOW,
         verdict: change.verdict,
@@ -81,30 +81,30 @@ fn stored<'a>(change: &'a Change, evidence: &'a Value) -> Stored<'a> {
     }
 }
 
-fn evidence(input: impl serde::Serialize, change: &Change) -> Value {
+fn evidence_json(input: impl serde::Serialize, change: &Change) -> Value {
     let text = json!({ "input": input, "reasons": change.reasons }).to_string();
     serde_json::from_str(&text).unwrap()
 }
 
-fn open(verdict: Verdict, scope: Scope, paged: bool) -> Open {
-    Open {
+fn open_incident(verdict: Verdict, scope: Scope, paged: bool) -> OpenIncident {
+    OpenIncident {
         verdict,
         scope,
         cause: Some("connect_refused".into()),
-        regions: vec![view(0, RegionState::Down)],
+        regions: vec![region_view(0, RegionState::Down)],
         started_at: NOW - ms(90_000),
         opened_at: NOW - ms(60_000),
         changed_at: NOW - ms(60_000),
         phase: OutagePhase::new(paged, None),
-        flaps: false,
-        widest_down: paged.then_some(scope),
-        is_above_warning: false,
+        is_flapping: false,
+        max_down_scope: paged.then_some(scope),
+        has_open_warning: false,
         stays_warning: false,
         details: Default::default(),
     }
 }
 
-fn state() -> impl Strategy<Value = RegionState> {
+fn any_state() -> impl Strategy<Value = RegionState> {
     prop_oneof![
         Just(RegionState::Up),
         Just(RegionState::Degraded),
@@ -116,48 +116,48 @@ fn state() -> impl Strategy<Value = RegionState> {
 proptest! {
     /// Replaying a decision from its stored evidence gives the same result.
     #[test]
-    fn a_stored_decision_is_made_again(
-        states in proptest::collection::vec(state(), 1..6),
+    fn stored_decision_replays_identically(
+        states in proptest::collection::vec(any_state(), 1..6),
         paged: bool, is_open: bool,
         scope in prop_oneof![Just(Scope::Local), Just(Scope::Regional), Just(Scope::Global)],
         turns in proptest::collection::vec((-1_000_000..0i64).prop_map(|offset| NOW + ms(offset)), 0..6),
         settle_until in proptest::option::of((-10..10i64).prop_map(|offset| NOW + ms(offset))),
     ) {
         let verdict = if paged { Verdict::Down } else { Verdict::Up };
-        let mut asked = input(&states, is_open.then(|| open(verdict, scope, paged)));
-        asked.flap = flap::Rule { changes: 4, within_ms: ms(1_800_000), settle_ms: ms(600_000) };
-        asked.turns = turns.into_iter().map(|at| flap::Turn { at, is_outage: true }).collect();
-        asked.settle_until = settle_until;
-        if let Some(change) = plan(&asked, NOW).change {
-            let kept = evidence(&asked, &change);
-            let again = decided_again(&stored(&change, &kept));
-            prop_assert_eq!(again.result, Replayed::Same, "{:?}", again.with);
-            let other = Stored { summary: "something else", ..stored(&change, &kept) };
-            let reworded = decided_again(&other);
-            prop_assert_eq!((reworded.result, reworded.with.len()), (Replayed::Same, 1));
+        let mut input = incident_input(&states, is_open.then(|| open_incident(verdict, scope, paged)));
+        input.flap = flap::FlapRule { changes: 4, window: ms(1_800_000), settle: ms(600_000) };
+        input.transitions = turns.into_iter().map(|at| flap::Transition { at, is_outage: true }).collect();
+        input.settle_until = settle_until;
+        if let Some(change) = plan(&input, NOW).change {
+            let evidence = evidence_json(&input, &change);
+            let replay = replay_decision(&stored_event(&change, &evidence));
+            prop_assert_eq!(replay.result, ReplayOutcome::Same, "{:?}", replay.notes);
+            let altered = StoredDecision { summary: "something else", ..stored_event(&change, &evidence) };
+            let reworded = replay_decision(&altered);
+            prop_assert_eq!((reworded.result, reworded.notes.len()), (ReplayOutcome::Same, 1));
             let verdict = if change.verdict == Verdict::Up { Verdict::Down } else { Verdict::Up };
-            let other = Stored { verdict, ..stored(&change, &kept) };
-            prop_assert_eq!(decided_again(&other).result, Replayed::Different);
+            let altered = StoredDecision { verdict, ..stored_event(&change, &evidence) };
+            prop_assert_eq!(replay_decision(&altered).result, ReplayOutcome::Different);
         }
     }
 }
 
 #[test]
-fn endings_and_silences_are_decided_again_too() {
-    let before = open(Verdict::Down, Scope::Global, true);
+fn closure_and_offline_region_decisions_replay_identically() {
+    let incident = open_incident(Verdict::Down, Scope::Global, true);
     let labels = BTreeMap::from([("severity".to_owned(), "info".to_owned())]);
-    let over = end("shop", &labels, &before, Ending::Disabled, NOW).unwrap();
-    let asked =
-        json!({ "name": "shop", "labels": labels, "ending": Ending::Disabled, "open": before });
-    let kept = evidence(asked, &over);
-    assert_eq!(decided_again(&stored(&over, &kept)).result, Replayed::Same);
+    let closure = close_unrecovered("shop", &labels, &incident, ClosureReason::Disabled, NOW).unwrap();
+    let input =
+        json!({ "name": "shop", "labels": labels, "ending": ClosureReason::Disabled, "open": incident });
+    let evidence = evidence_json(input, &closure);
+    assert_eq!(replay_decision(&stored_event(&closure, &evidence)).result, ReplayOutcome::Same);
 
-    let agent = |id: &str, heard: i64| liveness::Agent {
+    let agent = |id: &str, heartbeat_age_ms: i64| liveness::Agent {
         id: id.to_owned(),
         region_id: RegionId::nil(),
-        last_heartbeat_at: Some(NOW - ms(heard)),
+        last_heartbeat_at: Some(NOW - ms(heartbeat_age_ms)),
         lost_at: Some(NOW - ms(30_000)),
-        barred: false,
+        is_quarantined: false,
         is_draining: false,
         is_ephemeral: false,
     };
@@ -166,62 +166,62 @@ fn endings_and_silences_are_decided_again_too() {
         ..liveness::Input::default()
     };
     let settings = liveness::Settings::default();
-    let region = liveness::plan(&fleet, settings, NOW).silent.remove(0);
-    let change = follow(None, region_offline("shop", &region, ms(5_000), NOW), NOW).unwrap();
+    let region = liveness::plan(&fleet, settings, NOW).offline_regions.remove(0);
+    let change = reconcile(None, region_offline("shop", &region, ms(5_000), NOW), NOW).unwrap();
 
     // If a region has too many agents to store, the agents with the latest heartbeats are enough to
     // replay the decision.
     for limit in [1, 2] {
-        let (part, left_out) = fleet.about(RegionId::nil(), limit);
-        let asked = |silent: &SilentRegion| {
-            json!({ "liveness": part, "settings": settings,
-            "left_out": left_out, "silent": silent })
+        let (subset, omitted) = fleet.for_region(RegionId::nil(), limit);
+        let input_for = |silent: &OfflineRegion| {
+            json!({ "liveness": subset, "settings": settings,
+            "left_out": omitted, "silent": silent })
         };
-        let kept = evidence(asked(&region), &change);
-        let again = decided_again(&stored(&change, &kept));
-        assert_eq!((again.result, left_out), (Replayed::Same, 2 - limit), "{:?}", again.with);
-        let other = SilentRegion { region_id: RegionId::max(), ..region.clone() };
-        let kept = evidence(asked(&other), &change);
-        let again = decided_again(&stored(&change, &kept)).result;
-        assert_eq!(again, if limit == 1 { Replayed::Unknown } else { Replayed::Different });
+        let evidence = evidence_json(input_for(&region), &change);
+        let replay = replay_decision(&stored_event(&change, &evidence));
+        assert_eq!((replay.result, omitted), (ReplayOutcome::Same, 2 - limit), "{:?}", replay.notes);
+        let other_region = OfflineRegion { region_id: RegionId::max(), ..region.clone() };
+        let evidence = evidence_json(input_for(&other_region), &change);
+        let result = replay_decision(&stored_event(&change, &evidence)).result;
+        assert_eq!(result, if limit == 1 { ReplayOutcome::Unknown } else { ReplayOutcome::Different });
     }
 }
 
 #[test]
-fn what_another_version_wrote_is_unknown_and_no_failure() {
-    let asked = input(&[RegionState::Down; 3], None);
-    let change = plan(&asked, NOW).change.unwrap();
+fn unrecognised_evidence_replays_as_unknown() {
+    let input = incident_input(&[RegionState::Down; 3], None);
+    let change = plan(&input, NOW).change.unwrap();
     for evidence in [json!({}), json!({ "input": { "version": 9 } }), json!(null), json!([1])] {
-        let again = decided_again(&stored(&change, &evidence));
-        assert_eq!((again.result, again.with[0].as_str()), (Replayed::Unknown, "unknown evidence"));
+        let replay = replay_decision(&stored_event(&change, &evidence));
+        assert_eq!((replay.result, replay.notes[0].as_str()), (ReplayOutcome::Unknown, "unknown evidence"));
     }
 
-    let kept = evidence(&asked, &change);
+    let evidence = evidence_json(&input, &change);
     let kinds = [
-        ("foretold", Replayed::Unknown),
-        ("acknowledged", Replayed::Nobody),
-        ("comment", Replayed::Nobody),
-        ("paged", Replayed::Nobody),
+        ("foretold", ReplayOutcome::Unknown),
+        ("acknowledged", ReplayOutcome::NotApplicable),
+        ("comment", ReplayOutcome::NotApplicable),
+        ("paged", ReplayOutcome::NotApplicable),
     ];
-    for (kind, result) in kinds {
-        let again = decided_again(&Stored { kind, ..stored(&change, &kept) });
-        assert_eq!(again.result, result, "{kind}");
+    for (kind, expected) in kinds {
+        let replay = replay_decision(&StoredDecision { kind, ..stored_event(&change, &evidence) });
+        assert_eq!(replay.result, expected, "{kind}");
     }
 
-    let odd = json!({ "input": { "candidates": "none" }, "plan": {} });
-    let again = decided_again(&Stored { kind: "paged", ..stored(&change, &odd) });
-    assert_eq!(again.result, Replayed::Unknown);
+    let malformed = json!({ "input": { "candidates": "none" }, "plan": {} });
+    let replay = replay_decision(&StoredDecision { kind: "paged", ..stored_event(&change, &malformed) });
+    assert_eq!(replay.result, ReplayOutcome::Unknown);
 }
 
 #[test]
-fn who_casts_no_vote_says_why() {
-    let said = |reason: &str| {
-        let region = RegionView { reason: Some(reason.into()), ..view(0, RegionState::Unknown) };
-        let vote = votes(&[region]).remove(0);
-        assert!(!vote.cast);
-        vote.why
+fn each_abstention_reason_has_distinct_explanation() {
+    let explanation_for = |reason: &str| {
+        let region = RegionView { reason: Some(reason.into()), ..region_view(0, RegionState::Unknown) };
+        let vote = explain_votes(&[region]).remove(0);
+        assert!(!vote.has_data);
+        vote.explanation
     };
-    let mut seen = std::collections::BTreeSet::new();
+    let mut explanations = std::collections::BTreeSet::new();
     for reason in [
         "unassigned",
         "pending",
@@ -236,88 +236,88 @@ fn who_casts_no_vote_says_why() {
         "unsupported_kind",
         "connect_refused",
     ] {
-        assert!(seen.insert(said(reason)), "{reason} says what another says");
+        assert!(explanations.insert(explanation_for(reason)), "{reason} says what another says");
     }
 }
 
-fn shop() -> MonitorSpec {
+fn shop_spec() -> MonitorSpec {
     let json = json!({ "name": "shop", "target": "https://shop.example/" });
     MonitorSpec::from_json(json.to_string().as_bytes()).unwrap()
 }
 
 /// Returns the explanation for a monitor whose regions are in the given states.
-fn why(states: &[RegionState], notified: NotificationState<'_>) -> String {
-    let (spec, evaluation) = (shop(), vote(states));
+fn explain_states(states: &[RegionState], notification_state: NotificationState<'_>) -> String {
+    let (spec, evaluation) = (shop_spec(), evaluate_states(states));
     let (spec, evaluation) = (Some(&spec), Some(&evaluation));
-    why_at(&At { name: "shop", spec, evaluation, seats: &[], notified })
+    explain_notification_state(&MonitorAtTime { name: "shop", spec, evaluation, regions: &[], notification_state })
 }
 
 #[test]
-fn a_moment_says_why_nobody_was_notified() {
+fn explanation_covers_each_notification_state() {
     use RegionState::{Down, Unknown, Up};
     let up = "No notification: shop was up in 3 of 3 regions.";
-    assert_eq!(why(&[Up; 3], NotificationState::NoIncident), up);
+    assert_eq!(explain_states(&[Up; 3], NotificationState::NoIncident), up);
     let unconfirmed = "No notification yet: shop was down in 1 of 3 regions, and its quorum is 2; \
                        region region-2 had no data (no agent online).";
-    assert_eq!(why(&[Down, Up, Unknown], NotificationState::NoIncident), unconfirmed);
-    let waits = "No notification yet: shop was down in 3 of 3 regions; the notification waited: x.";
-    assert_eq!(why(&[Down; 3], NotificationState::Waits { why: "x" }), waits);
-    let nobody = "Nobody was notified: shop was down in 3 of 3 regions; x.";
-    assert_eq!(why(&[Down; 3], NotificationState::Nobody { why: "x" }), nobody);
+    assert_eq!(explain_states(&[Down, Up, Unknown], NotificationState::NoIncident), unconfirmed);
+    let delayed = "No notification yet: shop was down in 3 of 3 regions; the notification waited: x.";
+    assert_eq!(explain_states(&[Down; 3], NotificationState::Delayed { reason: "x" }), delayed);
+    let no_recipients = "Nobody was notified: shop was down in 3 of 3 regions; x.";
+    assert_eq!(explain_states(&[Down; 3], NotificationState::NotNotified { reason: "x" }), no_recipients);
     let notified = "People had been notified at 12:00; shop was down in 3 of 3 regions.";
-    assert_eq!(why(&[Down; 3], NotificationState::Paged { at: "12:00" }), notified);
+    assert_eq!(explain_states(&[Down; 3], NotificationState::Notified { at: "12:00" }), notified);
     let local = "Only a low-priority notification had been sent, at 12:00: shop was down in 1 of 3 \
                  regions, and its quorum is 2.";
-    assert_eq!(why(&[Down, Up, Up], NotificationState::Quietly { at: "12:00" }), local);
+    assert_eq!(explain_states(&[Down, Up, Up], NotificationState::LowPriority { at: "12:00" }), local);
 
-    let spec = shop();
-    let gone = At {
+    let spec = shop_spec();
+    let missing_monitor = MonitorAtTime {
         name: "shop",
         spec: None,
         evaluation: None,
-        seats: &[],
-        notified: NotificationState::NoIncident,
+        regions: &[],
+        notification_state: NotificationState::NoIncident,
     };
-    assert_eq!(why_at(&gone), "No notification: shop was disabled or did not exist.");
-    for (notified, begins) in [
+    assert_eq!(explain_notification_state(&missing_monitor), "No notification: shop was disabled or did not exist.");
+    for (notification_state, prefix) in [
         (NotificationState::NoIncident, "No notification: no incident of shop was open."),
-        (NotificationState::Paged { at: "12:00" }, "People had been notified of shop at 12:00."),
-        (NotificationState::Nobody { why: "x" }, "Nobody was notified of shop: x."),
+        (NotificationState::Notified { at: "12:00" }, "People had been notified of shop at 12:00."),
+        (NotificationState::NotNotified { reason: "x" }, "Nobody was notified of shop: x."),
     ] {
-        let said = why_at(&At { spec: Some(&spec), notified, ..gone });
-        assert_eq!(said, format!("{begins} The results of that time are deleted."));
+        let explanation = explain_notification_state(&MonitorAtTime { spec: Some(&spec), notification_state, ..missing_monitor });
+        assert_eq!(explanation, format!("{prefix} The results of that time are deleted."));
     }
 }
 
 /// These notifications are low-priority, but are still sent to the monitor's channels.
 #[test]
-fn people_are_notified_of_a_monitor_that_is_degraded_or_has_too_little_data() {
+fn degraded_and_no_data_alerts_count_as_notified() {
     use RegionState::{Degraded, Down, Unknown, Up};
-    for (states, seen) in [
+    for (states, status_text) in [
         ([Degraded, Degraded, Up], "shop was degraded in 2 of 3 regions"),
         ([Down, Unknown, Up], "shop was down in 1 of 3 regions, and its quorum is 2"),
         ([Unknown, Unknown, Up], "shop had no data in 2 of 3 regions"),
     ] {
-        let said = why(&states, NotificationState::Quietly { at: "12:00" });
-        assert!(said.starts_with(&format!("People had been notified at 12:00; {seen}")), "{said}");
-        let said = why(&states, NotificationState::Nobody { why: "there is no channel to notify" });
-        assert!(said.starts_with(&format!("Nobody was notified: {seen}")), "{said}");
-        assert!(said.ends_with("; there is no channel to notify."), "{said}");
+        let explanation = explain_states(&states, NotificationState::LowPriority { at: "12:00" });
+        assert!(explanation.starts_with(&format!("People had been notified at 12:00; {status_text}")), "{explanation}");
+        let explanation = explain_states(&states, NotificationState::NotNotified { reason: "there is no channel to notify" });
+        assert!(explanation.starts_with(&format!("Nobody was notified: {status_text}")), "{explanation}");
+        assert!(explanation.ends_with("; there is no channel to notify."), "{explanation}");
     }
 }
 
 #[test]
 fn headline_describes_incident_in_one_sentence() {
-    let notice = NoticeStands {
+    let notice = NoticeStatus {
         channel: "on-call",
         state: DeliveryState::Delivered,
-        made_at: NOW + ms(5_000),
+        created_at: NOW + ms(5_000),
         settled_at: Some(NOW + ms(6_000)),
         last_error: None,
-        through: None,
-        quiet: false,
+        group_lead: None,
+        is_low_priority: false,
     };
-    let dead = NoticeStands {
+    let dead_letter = NoticeStatus {
         channel: "mail",
         state: DeliveryState::Dead,
         last_error: Some("mailbox full"),
@@ -328,34 +328,34 @@ fn headline_describes_incident_in_one_sentence() {
         started_at: NOW - ms(20_000),
         opened_at: NOW,
         resolved_at: None,
-        arithmetic: Some(vote(&[RegionState::Down; 3]).arithmetic()),
-        notices: &[notice, dead],
-        nobody: None,
+        vote_summary: Some(evaluate_states(&[RegionState::Down; 3]).describe_votes()),
+        notices: &[notice, dead_letter],
+        not_notified_reason: None,
     };
 
-    let said = incident_headline(&input);
-    for words in [
+    let headline = incident_headline(&input);
+    for expected in [
         "was detected 20s later",
         "on-call was notified 26s after",
         "mail could not be notified (mailbox full)",
     ] {
-        assert!(said.contains(words), "{words}: {said}");
+        assert!(headline.contains(expected), "{expected}: {headline}");
     }
 
-    let with = |settled_at| NoticeStands { through: Some("gateway"), settled_at, ..notice };
-    let notices = [with(Some(NOW + ms(6_000))), with(Some(NOW - ms(90_000)))];
+    let via_parent = |settled_at| NoticeStatus { group_lead: Some("gateway"), settled_at, ..notice };
+    let notices = [via_parent(Some(NOW + ms(6_000))), via_parent(Some(NOW - ms(90_000)))];
     input.notices = &notices;
-    let said = incident_headline(&input);
-    assert!(said.contains("on-call was notified with gateway 26s after it began"), "{said}");
-    assert!(said.contains("on-call was notified of gateway before it began"), "{said}");
+    let headline = incident_headline(&input);
+    assert!(headline.contains("on-call was notified with gateway 26s after it began"), "{headline}");
+    assert!(headline.contains("on-call was notified of gateway before it began"), "{headline}");
 
-    let quiet = [NoticeStands { quiet: true, ..notice }];
-    (input.notices, input.nobody) = (&quiet, Some("suppressed by the silence deploy"));
-    let said = incident_headline(&input);
-    let words = "on-call was notified 26s after it began; nobody was notified that it was down \
+    let low_priority = [NoticeStatus { is_low_priority: true, ..notice }];
+    (input.notices, input.not_notified_reason) = (&low_priority, Some("suppressed by the silence deploy"));
+    let headline = incident_headline(&input);
+    let expected = "on-call was notified 26s after it began; nobody was notified that it was down \
                  (suppressed by the silence deploy)";
-    assert!(said.contains(words), "{said}");
+    assert!(headline.contains(expected), "{headline}");
 
-    (input.notices, input.nobody) = (&[], Some("no route names it"));
+    (input.notices, input.not_notified_reason) = (&[], Some("no route names it"));
     assert!(incident_headline(&input).contains("nobody was notified (no route names it)"));
 }

@@ -5,19 +5,19 @@ use RegionState::{Degraded as G, Down as D, Unknown as U, Up as O};
 use hyperverge_control_core::correlation::{
     Evaluation, RegionState, RegionView, Scope, Verdict, evaluate,
 };
-use hyperverge_control_core::incident::flap::{Rule, Turn};
+use hyperverge_control_core::incident::flap::{FlapRule, Transition};
 use hyperverge_control_core::incident::{
-    Change, Ending, EventKind, FailureRule, Finding, Input, Intent, Open, OutagePhase, end, plan,
+    Change, ClosureReason, EventKind, FailureRule, Finding, Input, Intent, OpenIncident, OutagePhase, close_unrecovered, plan,
 };
 use hyperverge_control_core::notification::NoticeKind;
-use hyperverge_control_core::paging::Level;
+use hyperverge_control_core::paging::AlertLevel;
 use hyperverge_control_core::severity::Severity;
 use hyperverge_control_core::time::{TimeDelta, Timestamp};
 use hyperverge_protocol::monitor::Quorum;
 use proptest::prelude::*;
 use std::collections::BTreeMap;
 
-fn vote(states: &[RegionState]) -> Evaluation {
+fn evaluate_states(states: &[RegionState]) -> Evaluation {
     let regions = states
         .iter()
         .enumerate()
@@ -34,42 +34,42 @@ fn vote(states: &[RegionState]) -> Evaluation {
     evaluate(regions, Quorum::Majority)
 }
 
-fn ask(open: Option<Open>, states: &[RegionState], now: i64) -> Option<Change> {
-    plan(&input(open, vote(states)), ts(now)).change
+fn plan_change(open: Option<OpenIncident>, states: &[RegionState], now: i64) -> Option<Change> {
+    plan(&incident_input(open, evaluate_states(states)), ts(now)).change
 }
 
-fn input(open: Option<Open>, evaluation: Evaluation) -> Input {
+fn incident_input(open_incident: Option<OpenIncident>, evaluation: Evaluation) -> Input {
     Input {
         name: "shop".into(),
-        open,
+        open_incident,
         evaluation,
-        group_wait_ms: ms(5_000),
+        group_wait: ms(5_000),
         labels: BTreeMap::new(),
-        flap: Rule::default(),
-        turns: Vec::new(),
+        flap: FlapRule::default(),
+        transitions: Vec::new(),
         settle_until: None,
-        wait_ended_by: None,
+        settle_skipped_by: None,
         unknown_since: None,
         recovered_at: None,
-        recheck_ms: None,
-        notify_after_ms: None,
-        is_rate_off: false,
+        recovery_window: None,
+        notify_after: None,
+        failure_rate_disabled: false,
         rule: None,
-        revoked: Default::default(),
+        revoked_regions: Default::default(),
     }
 }
 
 /// Applies `change` as the store would, returning the incident if it is still open.
-fn apply(open: Option<&Open>, change: &Change, now: i64) -> Option<Open> {
+fn apply_change(open: Option<&OpenIncident>, change: &Change, now: i64) -> Option<OpenIncident> {
     if change.kind() == EventKind::Resolved {
         return None;
     }
 
-    let widest = open.and_then(|open| open.widest_down);
-    let down = (change.verdict == Verdict::Down).then_some(change.scope);
-    let opens = change.intent.is_some_and(|it| it.kind == NoticeKind::Opened && !it.quiet);
-    let phase = if opens { OutagePhase::Due } else { open.map(|it| it.phase).unwrap_or_default() };
-    Some(Open {
+    let widest = open.and_then(|open| open.max_down_scope);
+    let down_scope = (change.verdict == Verdict::Down).then_some(change.scope);
+    let opens_outage = change.intent.is_some_and(|intent| intent.kind == NoticeKind::Opened && !intent.is_low_priority);
+    let phase = if opens_outage { OutagePhase::Due } else { open.map(|incident| incident.phase).unwrap_or_default() };
+    Some(OpenIncident {
         verdict: change.verdict,
         scope: change.scope,
         cause: change.cause.clone(),
@@ -78,71 +78,71 @@ fn apply(open: Option<&Open>, change: &Change, now: i64) -> Option<Open> {
         opened_at: open.map_or(ts(now), |open| open.opened_at),
         changed_at: ts(now),
         phase,
-        flaps: change.flaps(open.is_some_and(|open| open.flaps)),
-        widest_down: widest.max(down),
-        is_above_warning: false,
+        is_flapping: change.is_flapping_after(open.is_some_and(|open| open.is_flapping)),
+        max_down_scope: widest.max(down_scope),
+        has_open_warning: false,
         stays_warning: false,
         details: change.details().clone(),
     })
 }
 
 /// Simulates the correlator by marking a pending outage as announced.
-fn notified(open: &mut Open) {
+fn mark_announced(open: &mut OpenIncident) {
     let is_due = open.verdict == Verdict::Down && open.phase != OutagePhase::None;
     open.phase = OutagePhase::new(open.is_announced() || is_due, None);
 }
 
 /// Tracks a monitor's incident across evaluations, sending notifications immediately.
 #[derive(Default)]
-struct Life {
-    open: Option<Open>,
-    turns: Vec<Turn>,
+struct IncidentFixture {
+    open: Option<OpenIncident>,
+    flap_transitions: Vec<Transition>,
     settle_until: Option<i64>,
     /// Whether notifications are currently suppressed.
     silenced: bool,
     /// The level of the last alert sent to the channel.
-    known: Option<Level>,
+    notified_level: Option<AlertLevel>,
 }
 
-impl Life {
-    fn see(&mut self, states: &[RegionState], now: i64) -> Option<Change> {
+impl IncidentFixture {
+    fn observe(&mut self, states: &[RegionState], now: i64) -> Option<Change> {
         let input = Input {
-            flap: FLAP,
-            turns: self.turns.clone(),
+            flap: FLAP_RULE,
+            transitions: self.flap_transitions.clone(),
             settle_until: self.settle_until.map(ts),
-            ..input(self.open.clone(), vote(states))
+            ..incident_input(self.open.clone(), evaluate_states(states))
         };
         let planned = plan(&input, ts(now));
-        (self.turns, self.settle_until) =
-            (planned.turns, planned.settle_until.map(Timestamp::as_millis));
+        (self.flap_transitions, self.settle_until) =
+            (planned.transitions, planned.settle_until.map(Timestamp::as_millis));
         if let Some(change) = &planned.change {
-            self.open = apply(self.open.as_ref(), change, now);
+            self.open = apply_change(self.open.as_ref(), change, now);
         }
 
         if let Some(open) = &mut self.open {
             match self.silenced {
                 true if open.phase == OutagePhase::Due => open.phase = OutagePhase::Suppressed,
                 true => {}
-                false => notified(open),
+                false => mark_announced(open),
             }
         }
         planned.change
     }
 
-    fn notified_of(&mut self, states: &[RegionState], now: i64) -> Option<NoticeKind> {
-        let intent = self.see(states, now)?.intent?;
-        let level = self.open.as_ref().map(level);
-        let is_known = level.zip(self.known).is_some_and(|(now, known)| !now.exceeds(known));
-        if intent.quiet || (intent.kind == NoticeKind::Widened && is_known) {
+    fn observe_and_notify(&mut self, states: &[RegionState], now: i64) -> Option<NoticeKind> {
+        let intent = self.observe(states, now)?.intent?;
+        let level = self.open.as_ref().map(alert_level);
+        let already_notified = level.zip(self.notified_level).is_some_and(|(current, previous)| !current.exceeds(previous));
+        if intent.is_low_priority || (intent.kind == NoticeKind::Widened && already_notified) {
             return None;
         }
-        self.known = level;
+        self.notified_level = level;
         Some(intent.kind)
     }
 }
 
-fn level(open: &Open) -> Level {
-    Level {
+fn alert_level(open: &OpenIncident) -> AlertLevel {
+    AlertLevel {
         finding: Finding::Down,
         severity: Severity::Critical,
         stage: open.details.stage,
@@ -156,51 +156,51 @@ const MINUTE: i64 = 60_000;
 const DAY: i64 = 1_440 * MINUTE;
 
 #[test]
-fn second_outage_of_open_incident_notifies() {
+fn second_outage_within_open_incident_notifies() {
     use NoticeKind::{Opened, Resolved, Widened};
-    for (first, between, again) in [
+    for (first, between, second) in [
         ([D, D, D], [D, O, O], [D, D, D]),
         ([D, D, D], [D, G, O], [D, D, D]),
         ([D, D, O], [D, O, O], [O, D, D]),
     ] {
-        let mut life = Life::default();
-        assert_eq!(life.notified_of(&first, 0), Some(Opened));
-        assert_eq!(life.notified_of(&between, MINUTE), None, "{between:?}");
-        let back = life.notified_of(&again, DAY);
-        assert_eq!(back, Some(Widened), "{first:?} {between:?} {again:?}");
-        assert_eq!(life.notified_of(&[O, O, O], DAY + MINUTE), Some(Resolved));
+        let mut fixture = IncidentFixture::default();
+        assert_eq!(fixture.observe_and_notify(&first, 0), Some(Opened));
+        assert_eq!(fixture.observe_and_notify(&between, MINUTE), None, "{between:?}");
+        let notice = fixture.observe_and_notify(&second, DAY);
+        assert_eq!(notice, Some(Widened), "{first:?} {between:?} {second:?}");
+        assert_eq!(fixture.observe_and_notify(&[O, O, O], DAY + MINUTE), Some(Resolved));
     }
 }
 
 #[test]
-fn repeated_quorum_notifies_as_often_as_flapping_allows() {
-    let mut life = Life::default();
+fn flap_detection_limits_repeated_outage_notifications() {
+    let mut fixture = IncidentFixture::default();
     let mut notices = 0;
     for minute in 0..30 {
         let states = if minute % 2 == 0 { [D, D, D] } else { [D, O, O] };
-        notices += i64::from(life.notified_of(&states, minute * MINUTE).is_some());
+        notices += i64::from(fixture.observe_and_notify(&states, minute * MINUTE).is_some());
     }
     assert_eq!(notices, 3, "the fourth turn within half an hour is one too many");
-    life.see(&[D, O, O], 30 * MINUTE);
-    assert_eq!(life.notified_of(&[D, D, D], DAY), Some(NoticeKind::Widened), "another day");
+    fixture.observe(&[D, O, O], 30 * MINUTE);
+    assert_eq!(fixture.observe_and_notify(&[D, D, D], DAY), Some(NoticeKind::Widened), "another day");
 }
 
 #[test]
-fn rest_of_an_unconfirmed_outage_does_not_flap() {
-    let mut life = Life::default();
-    life.see(&[D, O], 2_000);
+fn local_failure_after_unconfirmed_outage_is_not_flapping() {
+    let mut fixture = IncidentFixture::default();
+    fixture.observe(&[D, O], 2_000);
     let mut step = |states: &[RegionState], now| {
         let input = Input {
-            flap: FLAP,
-            turns: life.turns.clone(),
+            flap: FLAP_RULE,
+            transitions: fixture.flap_transitions.clone(),
             unknown_since: Some(ts(MINUTE)),
-            recheck_ms: Some(ms(17_000)),
-            ..input(life.open.clone(), vote(states))
+            recovery_window: Some(ms(17_000)),
+            ..incident_input(fixture.open.clone(), evaluate_states(states))
         };
         let planned = plan(&input, now);
         let change = planned.change.unwrap();
-        (life.open, life.turns) =
-            (apply(life.open.as_ref(), &change, now.as_millis()), planned.turns);
+        (fixture.open, fixture.flap_transitions) =
+            (apply_change(fixture.open.as_ref(), &change, now.as_millis()), planned.transitions);
         change.kind()
     };
 
@@ -211,194 +211,194 @@ fn rest_of_an_unconfirmed_outage_does_not_flap() {
 }
 
 #[test]
-fn failure_of_one_region_ends_with_its_first_good_check() {
-    let mut life = Life::default();
-    life.see(&[D, O, O], 2_000);
-    let mut regions = vote(&[O, O, O]).regions;
+fn regional_failure_ends_at_first_successful_check() {
+    let mut fixture = IncidentFixture::default();
+    fixture.observe(&[D, O, O], 2_000);
+    let mut regions = evaluate_states(&[O, O, O]).regions;
     regions[0].since = Some(ts(41_000));
-    let ended = plan(&input(life.open, evaluate(regions, Quorum::Majority)), ts(71_000));
+    let ended = plan(&incident_input(fixture.open, evaluate(regions, Quorum::Majority)), ts(71_000));
     let summary = ended.change.unwrap().summary;
     assert!(summary.starts_with("shop is up again after 40s"), "{summary}");
 }
 
 #[test]
-fn it_began_with_the_quorum_and_not_with_the_first_region() {
-    let at = |times: [Option<i64>; 3]| {
-        let mut regions = vote(&times.map(|time| if time.is_some() { D } else { O })).regions;
+fn outage_starts_when_quorum_is_reached() {
+    let failing_since = |times: [Option<i64>; 3]| {
+        let mut regions = evaluate_states(&times.map(|time| if time.is_some() { D } else { O })).regions;
         regions.iter_mut().zip(times).for_each(|(region, time)| region.since = time.map(ts));
         evaluate(regions, Quorum::Majority)
     };
 
-    let local = plan(&input(None, at([Some(1_000), None, None])), ts(2_000)).change.unwrap();
-    let open = apply(None, &local, 2_000);
+    let local = plan(&incident_input(None, failing_since([Some(1_000), None, None])), ts(2_000)).change.unwrap();
+    let open = apply_change(None, &local, 2_000);
     assert_eq!(local.started_at, ts(1_000));
 
     let later = DAY + 2_000;
-    let wide = at([Some(1_000), Some(DAY), Some(DAY + 1_000)]);
-    let wide = plan(&input(open.clone(), wide), ts(later)).change.unwrap();
-    assert_eq!(wide.started_at, ts(DAY), "when the second region of two that are needed failed");
-    assert!(wide.reasons.iter().any(|reason| reason.contains("23h 59m")), "{:?}", wide.reasons);
+    let all_failing = failing_since([Some(1_000), Some(DAY), Some(DAY + 1_000)]);
+    let escalation = plan(&incident_input(open.clone(), all_failing), ts(later)).change.unwrap();
+    assert_eq!(escalation.started_at, ts(DAY), "when the second region of two that are needed failed");
+    assert!(escalation.reasons.iter().any(|reason| reason.contains("23h 59m")), "{:?}", escalation.reasons);
 
-    let mut open = apply(open.as_ref(), &wide, later).unwrap();
-    notified(&mut open);
-    let narrow = plan(&input(Some(open.clone()), at([Some(1_000), None, None])), ts(later + 1));
-    let open = apply(Some(&open), &narrow.change.unwrap(), later + 1).unwrap();
-    let again = at([Some(1_000), None, Some(2 * DAY)]);
-    let again = plan(&input(Some(open), again), ts(2 * DAY + 5)).change.unwrap();
-    assert_eq!(again.started_at, ts(DAY), "people know it since then");
+    let mut open = apply_change(open.as_ref(), &escalation, later).unwrap();
+    mark_announced(&mut open);
+    let narrowed = plan(&incident_input(Some(open.clone()), failing_since([Some(1_000), None, None])), ts(later + 1));
+    let open = apply_change(Some(&open), &narrowed.change.unwrap(), later + 1).unwrap();
+    let relapsed = failing_since([Some(1_000), None, Some(2 * DAY)]);
+    let relapse = plan(&incident_input(Some(open), relapsed), ts(2 * DAY + 5)).change.unwrap();
+    assert_eq!(relapse.started_at, ts(DAY), "people know it since then");
 }
 
 #[test]
-fn global_scope_notifies_unless_it_was_notified_before() {
-    let mut life = Life::default();
-    life.see(&[D, D, O], 0);
+fn escalation_to_global_notifies_only_once() {
+    let mut fixture = IncidentFixture::default();
+    fixture.observe(&[D, D, O], 0);
     // Simulate an outage that was briefly global, but had narrowed again when its notification was
     // sent.
-    let mut open = life.open.clone().unwrap();
-    open.widest_down = Some(Scope::Global);
-    life.open = Some(open);
-    assert_eq!(life.notified_of(&[D, D, D], 2), Some(NoticeKind::Widened));
-    assert_eq!(life.notified_of(&[D, D, O], 3), None);
-    assert_eq!(life.notified_of(&[D, D, D], 4), None, "people know");
+    let mut open = fixture.open.clone().unwrap();
+    open.max_down_scope = Some(Scope::Global);
+    fixture.open = Some(open);
+    assert_eq!(fixture.observe_and_notify(&[D, D, D], 2), Some(NoticeKind::Widened));
+    assert_eq!(fixture.observe_and_notify(&[D, D, O], 3), None);
+    assert_eq!(fixture.observe_and_notify(&[D, D, D], 4), None, "people know");
 }
 
 #[test]
-fn a_cause_stands_while_no_region_that_is_down_gives_one() {
-    let open = apply(None, &ask(None, &[D, D, O], 0).unwrap(), 0).unwrap();
-    let mut quiet = vote(&[D, D, D]);
-    quiet.regions.iter_mut().for_each(|region| region.reason = None);
-    let quiet = evaluate(quiet.regions, Quorum::Majority);
-    let wider = plan(&input(Some(open), quiet), ts(5 * MINUTE)).change.unwrap();
-    assert_eq!(wider.cause.as_deref(), Some("connect_refused"));
+fn cause_is_kept_when_regions_report_no_reason() {
+    let open = apply_change(None, &plan_change(None, &[D, D, O], 0).unwrap(), 0).unwrap();
+    let mut without_reasons = evaluate_states(&[D, D, D]);
+    without_reasons.regions.iter_mut().for_each(|region| region.reason = None);
+    let without_reasons = evaluate(without_reasons.regions, Quorum::Majority);
+    let escalation = plan(&incident_input(Some(open), without_reasons), ts(5 * MINUTE)).change.unwrap();
+    assert_eq!(escalation.cause.as_deref(), Some("connect_refused"));
 }
 
 #[test]
-fn one_region_then_all_then_none() {
-    let quiet = ask(None, &[D, O, O], 10_000).unwrap();
-    assert_eq!((quiet.kind(), quiet.scope), (EventKind::Opened, Scope::Local));
-    let notified = Intent { kind: NoticeKind::Opened, due_at: ts(15_000), quiet: true };
-    assert_eq!(quiet.intent, Some(notified), "for routes that name local incidents");
-    assert_eq!(quiet.summary, "shop fails in 1 of 3 regions (region-0): connection refused");
-    assert_eq!(quiet.started_at, ts(1_000));
-    let open = apply(None, &quiet, 10_000);
+fn incident_opens_locally_escalates_and_resolves() {
+    let local = plan_change(None, &[D, O, O], 10_000).unwrap();
+    assert_eq!((local.kind(), local.scope), (EventKind::Opened, Scope::Local));
+    let expected_intent = Intent { kind: NoticeKind::Opened, due_at: ts(15_000), is_low_priority: true };
+    assert_eq!(local.intent, Some(expected_intent), "for routes that name local incidents");
+    assert_eq!(local.summary, "shop fails in 1 of 3 regions (region-0): connection refused");
+    assert_eq!(local.started_at, ts(1_000));
+    let open = apply_change(None, &local, 10_000);
 
-    let wide = ask(open.clone(), &[D, D, D], 20_000).unwrap();
+    let escalation = plan_change(open.clone(), &[D, D, D], 20_000).unwrap();
     assert_eq!(
-        (wide.kind(), wide.verdict, wide.scope),
+        (escalation.kind(), escalation.verdict, escalation.scope),
         (EventKind::Widened, Verdict::Down, Scope::Global)
     );
-    assert_eq!(wide.summary, "shop is down in 3 of 3 regions: connection refused");
-    let intent = wide.intent.unwrap();
+    assert_eq!(escalation.summary, "shop is down in 3 of 3 regions: connection refused");
+    let intent = escalation.intent.unwrap();
     assert_eq!((intent.kind, intent.due_at), (NoticeKind::Opened, ts(25_000)));
-    assert_eq!(wide.started_at, ts(1_001), "when the quorum was reached");
+    assert_eq!(escalation.started_at, ts(1_001), "when the quorum was reached");
 
-    let mut open = apply(open.as_ref(), &wide, 20_000).unwrap();
+    let mut open = apply_change(open.as_ref(), &escalation, 20_000).unwrap();
     open.phase = OutagePhase::Announced;
-    assert_eq!(ask(Some(open.clone()), &[U, U, D], 21_000), None, "unknown resolves nothing");
-    let over = ask(Some(open), &[O, O, O], 61_001).unwrap();
+    assert_eq!(plan_change(Some(open.clone()), &[U, U, D], 21_000), None, "unknown resolves nothing");
+    let resolution = plan_change(Some(open), &[O, O, O], 61_001).unwrap();
     assert_eq!(
-        (over.kind(), over.verdict, over.scope),
+        (resolution.kind(), resolution.verdict, resolution.scope),
         (EventKind::Resolved, Verdict::Down, Scope::Global)
     );
-    assert_eq!(over.intent.unwrap().kind, NoticeKind::Resolved);
-    assert_eq!(over.summary, "shop is up again after 1m; it was: connection refused");
+    assert_eq!(resolution.intent.unwrap().kind, NoticeKind::Resolved);
+    assert_eq!(resolution.summary, "shop is up again after 1m; it was: connection refused");
 }
 
 #[test]
-fn only_a_region_that_failed_can_end_its_incident() {
-    let local = apply(None, &ask(None, &[D, O, O], 0).unwrap(), 0).unwrap();
-    assert_eq!(ask(Some(local.clone()), &[U, O, O], 300_000), None);
+fn recovery_requires_success_from_failed_region() {
+    let local = apply_change(None, &plan_change(None, &[D, O, O], 0).unwrap(), 0).unwrap();
+    assert_eq!(plan_change(Some(local.clone()), &[U, O, O], 300_000), None);
     // Missing data from a region that never failed doesn't block the recovery.
-    let over = ask(Some(local), &[O, U, O], 300_000).unwrap();
-    assert!(over.summary.starts_with("shop is up again"), "{}", over.summary);
+    let resolution = plan_change(Some(local), &[O, U, O], 300_000).unwrap();
+    assert!(resolution.summary.starts_with("shop is up again"), "{}", resolution.summary);
 
-    let outage = apply(None, &ask(None, &[D, D, O], 0).unwrap(), 0).unwrap();
-    let mut lost = vote(&[U, O, O]);
-    lost.regions[0].reason = Some("silent".into());
-    let over = plan(&input(Some(outage), lost), ts(300_000)).change.unwrap();
-    let said = "shop is no longer seen failing after 4m 58s: region-0 has no data \
+    let outage = apply_change(None, &plan_change(None, &[D, D, O], 0).unwrap(), 0).unwrap();
+    let mut region_offline = evaluate_states(&[U, O, O]);
+    region_offline.regions[0].reason = Some("silent".into());
+    let resolution = plan(&incident_input(Some(outage), region_offline), ts(300_000)).change.unwrap();
+    let expected = "shop is no longer seen failing after 4m 58s: region-0 has no data \
                 (no agent online); it was: connection refused";
-    assert_eq!((over.kind(), &*over.summary), (EventKind::Resolved, said));
+    assert_eq!((resolution.kind(), &*resolution.summary), (EventKind::Resolved, expected));
 }
 
 #[test]
-fn outage_ends_without_a_recovery_only_by_a_decision_of_people() {
+fn only_config_changes_close_outage_without_recovery() {
     let rule = |quorum| Some(FailureRule { quorum, rate_percent: None });
     let opened =
-        plan(&Input { rule: rule(Quorum::Majority), ..input(None, vote(&[D, D, O])) }, ts(0));
-    let mut open = apply(None, &opened.change.unwrap(), 0).unwrap();
-    notified(&mut open);
+        plan(&Input { rule: rule(Quorum::Majority), ..incident_input(None, evaluate_states(&[D, D, O])) }, ts(0));
+    let mut open = apply_change(None, &opened.change.unwrap(), 0).unwrap();
+    mark_announced(&mut open);
     for (states, removed, quorum, reason) in [
         (&[D, D, O, O, O][..], 0, Quorum::Majority, None),
         (&[D, D, O], 1, Quorum::Majority, None),
         (&[U, U, O, O, O], 0, Quorum::Majority, None),
-        (&[D, D, O], 2, Quorum::Majority, Some(Ending::Rescoped)),
-        (&[D, D, O], 0, Quorum::All, Some(Ending::Quorum)),
+        (&[D, D, O], 2, Quorum::Majority, Some(ClosureReason::RegionsRemoved)),
+        (&[D, D, O], 0, Quorum::All, Some(ClosureReason::QuorumRaised)),
     ] {
-        let evaluation = evaluate(vote(states).regions.split_off(removed), quorum);
-        let asked = Input { rule: rule(quorum), ..input(Some(open.clone()), evaluation) };
-        let end = plan(&asked, ts(DAY)).change.and_then(|change| change.details().end);
+        let evaluation = evaluate(evaluate_states(states).regions.split_off(removed), quorum);
+        let input = Input { rule: rule(quorum), ..incident_input(Some(open.clone()), evaluation) };
+        let end = plan(&input, ts(DAY)).change.and_then(|change| change.details().end);
         assert_eq!(end.map(|end| end.reason), reason.map(Some), "{states:?} without {removed}");
     }
 }
 
 #[test]
-fn a_paged_incident_that_becomes_global_says_so_once() {
-    let first = ask(None, &[D, D, O], 0).unwrap();
-    let mut open = apply(None, &first, 0).unwrap();
-    let while_waiting = ask(Some(open.clone()), &[D, D, D], 1).unwrap();
+fn announced_incident_notifies_global_escalation_once() {
+    let first = plan_change(None, &[D, D, O], 0).unwrap();
+    let mut open = apply_change(None, &first, 0).unwrap();
+    let while_waiting = plan_change(Some(open.clone()), &[D, D, D], 1).unwrap();
     assert_eq!(while_waiting.intent, None, "the opening will tell it");
 
-    notified(&mut open);
-    let wider = ask(Some(open.clone()), &[D, D, D], 1).unwrap();
-    assert_eq!(wider.intent.unwrap().kind, NoticeKind::Widened);
-    let mut open = apply(Some(&open), &wider, 1).unwrap();
-    notified(&mut open);
+    mark_announced(&mut open);
+    let escalation = plan_change(Some(open.clone()), &[D, D, D], 1).unwrap();
+    assert_eq!(escalation.intent.unwrap().kind, NoticeKind::Widened);
+    let mut open = apply_change(Some(&open), &escalation, 1).unwrap();
+    mark_announced(&mut open);
 
-    let narrower = ask(Some(open.clone()), &[D, D, O], 2).unwrap();
+    let narrower = plan_change(Some(open.clone()), &[D, D, O], 2).unwrap();
     assert_eq!((narrower.kind(), narrower.intent), (EventKind::Narrowed, None));
-    let open = apply(Some(&open), &narrower, 2).unwrap();
-    let again = ask(Some(open.clone()), &[D, D, D], 3).unwrap();
-    assert_eq!(again.kind(), EventKind::Widened);
-    let known = level(&apply(Some(&open), &wider, 1).unwrap());
-    assert!(!level(&apply(Some(&open), &again, 3).unwrap()).exceeds(known));
+    let open = apply_change(Some(&open), &narrower, 2).unwrap();
+    let second_escalation = plan_change(Some(open.clone()), &[D, D, D], 3).unwrap();
+    assert_eq!(second_escalation.kind(), EventKind::Widened);
+    let notified_level = alert_level(&apply_change(Some(&open), &escalation, 1).unwrap());
+    assert!(!alert_level(&apply_change(Some(&open), &second_escalation, 3).unwrap()).exceeds(notified_level));
 }
 
 #[test]
-fn unknown_opens_nothing_and_a_slow_region_alone_neither() {
-    assert_eq!(ask(None, &[U, U, D], 0), None);
-    assert_eq!(ask(None, &[G, O, O], 0), None);
-    let slow = ask(None, &[G, G, O], 0).unwrap();
+fn unknown_verdict_or_single_slow_region_opens_nothing() {
+    assert_eq!(plan_change(None, &[U, U, D], 0), None);
+    assert_eq!(plan_change(None, &[G, O, O], 0), None);
+    let slow = plan_change(None, &[G, G, O], 0).unwrap();
     assert_eq!(slow.verdict, Verdict::Degraded);
-    assert!(slow.intent.is_some_and(|intent| intent.quiet));
+    assert!(slow.intent.is_some_and(|intent| intent.is_low_priority));
 }
 
 #[test]
-fn end_of_a_monitor_is_an_outage_only_after_its_quorum() {
-    let local = apply(None, &ask(None, &[D, O, O], 0).unwrap(), 0).unwrap();
-    let ended = |open: &Open, ending| end("shop", &BTreeMap::new(), open, ending, ts(9)).unwrap();
-    assert!(ended(&local, Ending::Disabled).intent.is_some_and(|intent| intent.quiet));
-    let waiting = apply(None, &ask(None, &[D, D, O], 0).unwrap(), 0).unwrap();
-    let notified = ended(&waiting, Ending::Deleted);
-    assert_eq!(notified.intent.unwrap().kind, NoticeKind::Resolved);
-    assert_eq!(notified.summary, "shop was deleted while its incident was open");
+fn closure_is_low_priority_unless_quorum_was_reached() {
+    let local = apply_change(None, &plan_change(None, &[D, O, O], 0).unwrap(), 0).unwrap();
+    let close = |open: &OpenIncident, reason| close_unrecovered("shop", &BTreeMap::new(), open, reason, ts(9)).unwrap();
+    assert!(close(&local, ClosureReason::Disabled).intent.is_some_and(|intent| intent.is_low_priority));
+    let pending_outage = apply_change(None, &plan_change(None, &[D, D, O], 0).unwrap(), 0).unwrap();
+    let closure = close(&pending_outage, ClosureReason::Deleted);
+    assert_eq!(closure.intent.unwrap().kind, NoticeKind::Resolved);
+    assert_eq!(closure.summary, "shop was deleted while its incident was open");
 }
 
 fn any_state() -> impl Strategy<Value = RegionState> {
     prop_oneof![4 => Just(O), 4 => Just(D), 1 => Just(G), 1 => Just(U)]
 }
 
-const FLAP: Rule =
-    Rule { changes: 4, within_ms: TimeDelta::from_mins(30), settle_ms: TimeDelta::from_mins(10) };
+const FLAP_RULE: FlapRule =
+    FlapRule { changes: 4, window: TimeDelta::from_mins(30), settle: TimeDelta::from_mins(10) };
 
 #[test]
-fn a_flapping_monitor_resolves_when_it_has_settled() {
+fn flapping_incident_resolves_after_settle_period() {
     use EventKind::{Delayed, Opened, Resolved};
-    let mut life = Life::default();
+    let mut fixture = IncidentFixture::default();
     let kinds: Vec<EventKind> = [[D, D, D], [O, O, O], [D, D, D], [O, O, O], [D, D, D], [O, O, O]]
         .iter()
         .zip(1..)
-        .filter_map(|(states, minute)| life.see(states, minute * MINUTE))
+        .filter_map(|(states, minute)| fixture.observe(states, minute * MINUTE))
         .map(|change| change.kind())
         .collect();
     assert_eq!(
@@ -406,82 +406,82 @@ fn a_flapping_monitor_resolves_when_it_has_settled() {
         [Opened, Resolved, Opened, Delayed, EventKind::Changed, Delayed],
         "down again within the incident"
     );
-    assert_eq!(life.settle_until, Some(16 * MINUTE), "from when it was well again");
-    assert_eq!(life.see(&[O, O, O], 16 * MINUTE - 1), None);
-    assert_eq!(life.settle_until, Some(16 * MINUTE));
-    assert_eq!(life.see(&[O, O, O], 16 * MINUTE).unwrap().kind(), Resolved);
+    assert_eq!(fixture.settle_until, Some(16 * MINUTE), "from when it was well again");
+    assert_eq!(fixture.observe(&[O, O, O], 16 * MINUTE - 1), None);
+    assert_eq!(fixture.settle_until, Some(16 * MINUTE));
+    assert_eq!(fixture.observe(&[O, O, O], 16 * MINUTE).unwrap().kind(), Resolved);
 }
 
 #[test]
-fn day_of_flapping_notifies_a_few_times() {
-    let mut life = Life::default();
+fn continuous_flapping_sends_only_three_notifications() {
+    let mut fixture = IncidentFixture::default();
     let mut notices = Vec::new();
     for minute in (0..1_440).step_by(2) {
         let states = if minute % 4 == 0 { [D, D, D] } else { [O, O, O] };
-        notices.extend(life.notified_of(&states, minute * MINUTE));
+        notices.extend(fixture.observe_and_notify(&states, minute * MINUTE));
     }
     assert_eq!(notices.len(), 3, "{notices:?}");
 
     // Time without data doesn't count towards the settle period.
-    life.see(&[D, D, D], DAY);
-    let well = DAY + MINUTE;
-    life.see(&[O, O, O], well);
-    life.see(&[U, U, D], well + MINUTE);
-    assert_eq!(life.see(&[O, O, O], well + 9 * MINUTE).unwrap().kind(), EventKind::Delayed);
-    assert_eq!(life.see(&[O, O, O], well + 10 * MINUTE), None);
-    let over = life.notified_of(&[O, O, O], well + 19 * MINUTE);
-    assert_eq!(over, Some(NoticeKind::Resolved));
+    fixture.observe(&[D, D, D], DAY);
+    let healthy_at = DAY + MINUTE;
+    fixture.observe(&[O, O, O], healthy_at);
+    fixture.observe(&[U, U, D], healthy_at + MINUTE);
+    assert_eq!(fixture.observe(&[O, O, O], healthy_at + 9 * MINUTE).unwrap().kind(), EventKind::Delayed);
+    assert_eq!(fixture.observe(&[O, O, O], healthy_at + 10 * MINUTE), None);
+    let notice = fixture.observe_and_notify(&[O, O, O], healthy_at + 19 * MINUTE);
+    assert_eq!(notice, Some(NoticeKind::Resolved));
 }
 
 #[test]
-fn delayed_resolution_counts_turns_within_the_window() {
-    let turns = vec![Turn { at: ts(0), is_outage: true }; 9];
-    let mut life = Life { turns, ..Life::default() };
+fn flap_count_ignores_transitions_outside_window() {
+    let flap_transitions = vec![Transition { at: ts(0), is_outage: true }; 9];
+    let mut fixture = IncidentFixture { flap_transitions, ..IncidentFixture::default() };
     let now = 10 * DAY;
     for (minute, states) in (0..).zip([[D, D, D], [O, O, O], [D, D, D]]) {
-        life.see(&states, now + minute * MINUTE);
+        fixture.observe(&states, now + minute * MINUTE);
     }
-    let held = life.see(&[O, O, O], now + 3 * MINUTE).unwrap();
-    assert!(held.reasons[1].contains("3 times within 30m"), "{:?}", held.reasons);
+    let delayed = fixture.observe(&[O, O, O], now + 3 * MINUTE).unwrap();
+    assert!(delayed.reasons[1].contains("3 times within 30m"), "{:?}", delayed.reasons);
 }
 
 #[test]
-fn what_a_silence_kept_from_people_makes_nothing_flap() {
-    let mut life = Life { silenced: true, ..Life::default() };
-    life.see(&[D, D, D], 0);
-    assert_eq!(life.see(&[O, O, O], MINUTE).unwrap().kind(), EventKind::Resolved);
-    life.silenced = false;
-    assert_eq!(life.notified_of(&[D, D, D], 2 * MINUTE), Some(NoticeKind::Opened));
-    assert_eq!(life.notified_of(&[O, O, O], 3 * MINUTE), Some(NoticeKind::Resolved));
+fn silenced_outages_do_not_count_towards_flapping() {
+    let mut fixture = IncidentFixture { silenced: true, ..IncidentFixture::default() };
+    fixture.observe(&[D, D, D], 0);
+    assert_eq!(fixture.observe(&[O, O, O], MINUTE).unwrap().kind(), EventKind::Resolved);
+    fixture.silenced = false;
+    assert_eq!(fixture.observe_and_notify(&[D, D, D], 2 * MINUTE), Some(NoticeKind::Opened));
+    assert_eq!(fixture.observe_and_notify(&[O, O, O], 3 * MINUTE), Some(NoticeKind::Resolved));
 }
 
 #[test]
-fn outage_that_falls_below_its_quorum_does_not_become_the_warning() {
-    let opens = ask(None, &[D, D, O], 1_000).unwrap();
-    let open = apply(None, &opens, 1_000).unwrap();
-    let below = ask(Some(open.clone()), &[D, O, O], 2_000).unwrap();
-    assert_eq!((below.kind(), below.intent), (EventKind::Narrowed, None));
-    let paged = Open { phase: OutagePhase::Announced, ..open };
-    assert_eq!(ask(Some(paged), &[D, O, O], 3_000).unwrap().intent, None);
+fn dropping_below_quorum_sends_no_warning() {
+    let opening = plan_change(None, &[D, D, O], 1_000).unwrap();
+    let open = apply_change(None, &opening, 1_000).unwrap();
+    let narrowed = plan_change(Some(open.clone()), &[D, O, O], 2_000).unwrap();
+    assert_eq!((narrowed.kind(), narrowed.intent), (EventKind::Narrowed, None));
+    let paged = OpenIncident { phase: OutagePhase::Announced, ..open };
+    assert_eq!(plan_change(Some(paged), &[D, O, O], 3_000).unwrap().intent, None);
 }
 
 #[test]
-fn what_only_a_faulty_agent_saw_is_withdrawn_unless_people_were_paged() {
-    let mut any = vote(&[D, O, O]);
-    any = evaluate(any.regions, Quorum::Any);
-    let first = plan(&input(None, any.clone()), ts(0)).change.unwrap();
+fn distrusted_agent_failure_is_withdrawn_unless_announced() {
+    let mut evaluation = evaluate_states(&[D, O, O]);
+    evaluation = evaluate(evaluation.regions, Quorum::Any);
+    let first = plan(&incident_input(None, evaluation.clone()), ts(0)).change.unwrap();
     assert_eq!(first.verdict, Verdict::Down);
-    let open = apply(None, &first, 0).unwrap();
+    let open = apply_change(None, &first, 0).unwrap();
 
-    any.regions[0].state = U;
-    any.regions[0].reason = Some("discredited".into());
-    let after = evaluate(any.regions, Quorum::Any);
-    assert_eq!(after.verdict, Verdict::Unknown);
-    let withdrawn = plan(&input(Some(open.clone()), after.clone()), ts(1_000)).change.unwrap();
-    assert_eq!((withdrawn.kind(), withdrawn.intent.unwrap().quiet), (EventKind::Resolved, true));
+    evaluation.regions[0].state = U;
+    evaluation.regions[0].reason = Some("discredited".into());
+    let after_distrust = evaluate(evaluation.regions, Quorum::Any);
+    assert_eq!(after_distrust.verdict, Verdict::Unknown);
+    let withdrawn = plan(&incident_input(Some(open.clone()), after_distrust.clone()), ts(1_000)).change.unwrap();
+    assert_eq!((withdrawn.kind(), withdrawn.intent.unwrap().is_low_priority), (EventKind::Resolved, true));
 
-    let paged = Open { phase: OutagePhase::Announced, ..open };
-    assert_eq!(plan(&input(Some(paged), after), ts(1_000)).change, None);
+    let paged = OpenIncident { phase: OutagePhase::Announced, ..open };
+    assert_eq!(plan(&incident_input(Some(paged), after_distrust), ts(1_000)).change, None);
 }
 
 proptest! {
@@ -489,42 +489,42 @@ proptest! {
     /// announced outage gets a recovery notification, and each incident opens and resolves at most
     /// once.
     #[test]
-    fn recipients_of_opening_get_the_resolution(
+    fn every_announced_outage_gets_recovery_notification(
         rounds in proptest::collection::vec((proptest::collection::vec(any_state(), 3), prop::bool::ANY), 1..40),
     ) {
-        let mut open: Option<Open> = None;
+        let mut open: Option<OpenIncident> = None;
         let mut now = 10_000;
         for (states, correlator_runs) in rounds {
             now += 1_000;
-            if let Some(change) = ask(open.clone(), &states, now) {
-                let evaluation = vote(&states);
+            if let Some(change) = plan_change(open.clone(), &states, now) {
+                let evaluation = evaluate_states(&states);
                 prop_assert_eq!(change.kind() == EventKind::Opened, open.is_none());
                 prop_assert!(evaluation.verdict != Verdict::Unknown);
-                let loud = change.intent.filter(|intent| !intent.quiet);
-                match loud.map(|intent| intent.kind) {
+                let high_priority = change.intent.filter(|intent| !intent.is_low_priority);
+                match high_priority.map(|intent| intent.kind) {
                     Some(NoticeKind::Opened) => {
                         prop_assert_eq!(change.verdict, Verdict::Down);
                         prop_assert!(open.as_ref().is_none_or(|open| open.phase == OutagePhase::None));
                     }
-                    Some(NoticeKind::Widened) => prop_assert!(open.as_ref().is_some_and(Open::is_announced)),
+                    Some(NoticeKind::Widened) => prop_assert!(open.as_ref().is_some_and(OpenIncident::is_announced)),
                     Some(NoticeKind::Resolved) => prop_assert_eq!(change.kind(), EventKind::Resolved),
                     Some(NoticeKind::Reminder) | None => {}
                 }
                 if change.kind() == EventKind::Resolved {
                     let notified = open.as_ref().is_some_and(|open| open.phase != OutagePhase::None);
-                    prop_assert_eq!(loud.is_some(), notified);
+                    prop_assert_eq!(high_priority.is_some(), notified);
                     prop_assert!(change.intent.is_some(), "routes were told of it quietly at least");
                     prop_assert!(states.iter().all(|state| *state != D));
                 }
-                open = apply(open.as_ref(), &change, now);
+                open = apply_change(open.as_ref(), &change, now);
             } else if let Some(open) = &open {
-                let evaluation = vote(&states);
-                let is_unproven = open.proof(&evaluation).is_none();
+                let evaluation = evaluate_states(&states);
+                let is_unproven = open.recovery_proof(&evaluation).is_none();
                 prop_assert!(evaluation.verdict == Verdict::Unknown || evaluation.scope.is_some() || is_unproven);
                 prop_assert!(open.verdict != Verdict::Unknown);
             }
-            let down = vote(&states).verdict == Verdict::Down;
-            prop_assert!(!down || open.as_ref().is_some_and(|open| open.phase != OutagePhase::None));
+            let is_down = evaluate_states(&states).verdict == Verdict::Down;
+            prop_assert!(!is_down || open.as_ref().is_some_and(|open| open.phase != OutagePhase::None));
             if let Some(open) = open.as_mut().filter(|_| correlator_runs) {
                 // Announce any pending outage regardless of its current state, because it is at
                 // least reported together with its resolution.
@@ -535,14 +535,14 @@ proptest! {
 }
 
 #[test]
-fn warning_names_the_cause_of_each_state() {
-    let mut regions = vote(&[D, G, G]).regions;
+fn warning_summary_lists_degraded_and_down_causes() {
+    let mut regions = evaluate_states(&[D, G, G]).regions;
     for (region, reason) in regions.iter_mut().zip(["connect_refused", "latency", "latency"]) {
         (region.reason, region.message) = (Some(reason.to_owned()), None);
     }
-    let ending = format!("too slow; it fails in {}: connection refused", regions[0].region);
+    let expected_suffix = format!("too slow; it fails in {}: connection refused", regions[0].region);
     let evaluation = evaluate(regions, Quorum::Majority);
-    let opened = plan(&input(None, evaluation), ts(1_000)).change.expect("an incident");
+    let opened = plan(&incident_input(None, evaluation), ts(1_000)).change.expect("an incident");
     assert_eq!(opened.cause.as_deref(), Some("latency"));
-    assert!(opened.summary.ends_with(&ending), "{}", opened.summary);
+    assert!(opened.summary.ends_with(&expected_suffix), "{}", opened.summary);
 }

@@ -1,7 +1,7 @@
 //! Tests for the latency anomaly detector.
 
 use crate::units::{ms, ts, us};
-use hyperverge_control_core::latency::{Detector, Ending, Rule, Sample, Slowdown};
+use hyperverge_control_core::latency::{Detector, SlowdownEndReason, DetectorConfig, Sample, Slowdown};
 use hyperverge_protocol::monitor::Kind;
 use proptest::prelude::*;
 use prost::Message;
@@ -14,80 +14,80 @@ fn sample(minute: i64, tls_ms: i64) -> Sample {
     Sample { at: minute * MINUTE, total: phases.iter().sum(), phases }
 }
 
-fn slowdowns(kind: Kind, runs: &[(usize, i64)]) -> Vec<Slowdown> {
-    let (rule, mut detector) = (Rule::of(kind, ms(MINUTE)), Detector::default());
+fn detect_slowdowns(kind: Kind, runs: &[(usize, i64)]) -> Vec<Slowdown> {
+    let (rule, mut detector) = (DetectorConfig::new(kind, ms(MINUTE)), Detector::default());
     let checks = (0..).zip(runs.iter().flat_map(|(count, ms)| vec![*ms; *count]));
-    let mut found: Vec<_> =
-        checks.filter_map(|(at, ms)| detector.observe(sample(at, ms), &rule)).collect();
-    found.extend(detector.slowdown(&rule));
-    found
+    let mut slowdowns: Vec<_> =
+        checks.filter_map(|(minute, ms)| detector.observe(sample(minute, ms), &rule)).collect();
+    slowdowns.extend(detector.slowdown(&rule));
+    slowdowns
 }
 
-fn minutes(kind: Kind, runs: &[(usize, i64)]) -> Vec<(i64, Option<(i64, Ending)>)> {
-    let span = |it: Slowdown| {
-        (it.started_at.as_millis() / MINUTE, it.end.map(|(at, why)| (at.as_millis() / MINUTE, why)))
+fn slowdown_minutes(kind: Kind, runs: &[(usize, i64)]) -> Vec<(i64, Option<(i64, SlowdownEndReason)>)> {
+    let to_minutes = |slowdown: Slowdown| {
+        (slowdown.started_at.as_millis() / MINUTE, slowdown.end.map(|(at, reason)| (at.as_millis() / MINUTE, reason)))
     };
-    slowdowns(kind, runs).into_iter().map(span).collect()
+    detect_slowdowns(kind, runs).into_iter().map(to_minutes).collect()
 }
 
 #[test]
-fn slowdown_names_its_phase() {
-    let found = slowdowns(Kind::Http, &[(20, 80), (5, 2_600)]);
-    assert_eq!(found[0].summary(), "TLS takes 2.6 s instead of 80 ms");
+fn slowdown_summary_names_slow_phase() {
+    let slowdowns = detect_slowdowns(Kind::Http, &[(20, 80), (5, 2_600)]);
+    assert_eq!(slowdowns[0].summary(), "TLS takes 2.6 s instead of 80 ms");
 }
 
 #[test]
-fn long_slowdown_does_not_hide_the_next_one() {
-    let found = minutes(Kind::Http, &[(30, 80), (600, 900), (3, 80), (5, 900)]);
-    assert_eq!(found, [(30, Some((630, Ending::Recovered))), (633, None)]);
+fn long_slowdown_does_not_mask_next_slowdown() {
+    let slowdowns = slowdown_minutes(Kind::Http, &[(30, 80), (600, 900), (3, 80), (5, 900)]);
+    assert_eq!(slowdowns, [(30, Some((630, SlowdownEndReason::Recovered))), (633, None)]);
 }
 
 #[test]
-fn outliers_neither_begin_nor_end_a_slowdown() {
-    assert_eq!(minutes(Kind::Http, &[(200, 80), (4, 900), (1, 80), (4, 900)]), []);
+fn outliers_do_not_start_or_end_slowdown() {
+    assert_eq!(slowdown_minutes(Kind::Http, &[(200, 80), (4, 900), (1, 80), (4, 900)]), []);
     assert_eq!(
-        minutes(Kind::Http, &[(30, 80), (9, 900), (2, 80), (1, 900), (2, 80)]),
+        slowdown_minutes(Kind::Http, &[(30, 80), (9, 900), (2, 80), (1, 900), (2, 80)]),
         [(30, None)]
     );
 }
 
 #[test]
-fn target_with_two_speeds_is_as_usual() {
+fn bimodal_latency_is_not_reported() {
     let runs = [[(3, 80), (1, 900)].repeat(20), vec![(8, 900)]].concat();
-    assert_eq!(minutes(Kind::Http, &runs), []);
+    assert_eq!(slowdown_minutes(Kind::Http, &runs), []);
 }
 
 #[test]
-fn rise_over_hours_is_found() {
+fn gradual_latency_increase_is_detected() {
     let runs: Vec<_> = [(1_500, 80)].into_iter().chain((80..260).map(|ms| (2, ms))).collect();
-    assert_eq!(minutes(Kind::Http, &runs).len(), 1);
+    assert_eq!(slowdown_minutes(Kind::Http, &runs).len(), 1);
 }
 
 #[test]
-fn lasting_slowdown_becomes_usual() {
-    let adopted = |minute| [(30, Some((minute, Ending::Adopted)))];
-    assert_eq!(minutes(Kind::Http, &[(30, 80), (2_000, 900)]), adopted(30 + 24 * 60));
-    assert_eq!(minutes(Kind::Icmp, &[(30, 80), (2_000, 900)]), adopted(30 + 24 * 60));
-    assert_eq!(minutes(Kind::Icmp, &[(30, 80), (2_000, 90)]), adopted(120));
+fn persistent_slowdown_becomes_new_baseline() {
+    let adopted = |minute| [(30, Some((minute, SlowdownEndReason::Adopted)))];
+    assert_eq!(slowdown_minutes(Kind::Http, &[(30, 80), (2_000, 900)]), adopted(30 + 24 * 60));
+    assert_eq!(slowdown_minutes(Kind::Icmp, &[(30, 80), (2_000, 900)]), adopted(30 + 24 * 60));
+    assert_eq!(slowdown_minutes(Kind::Icmp, &[(30, 80), (2_000, 90)]), adopted(120));
 }
 
 #[test]
-fn time_without_checks_is_no_part_of_a_slowdown() {
-    let (rule, mut detector) = slow_detector();
+fn gap_in_checks_interrupts_slowdown() {
+    let (rule, mut detector) = detector_in_slowdown();
     assert_eq!(detector.expire(ts(45 * MINUTE), &rule), None);
     let ended = detector.observe(sample(300, 900), &rule).unwrap();
-    assert_eq!(ended.end, Some((ts(29 * MINUTE), Ending::Interrupted)));
+    assert_eq!(ended.end, Some((ts(29 * MINUTE), SlowdownEndReason::Interrupted)));
 }
 
 #[test]
-fn ended_slowdown_keeps_its_worst_duration() {
-    let found = slowdowns(Kind::Http, &[(30, 80), (300, 1_000), (30, 250), (3, 80)]);
-    assert_eq!(found[0].summary(), "TLS took 1.0 s instead of 80 ms");
+fn ended_slowdown_reports_worst_latency() {
+    let slowdowns = detect_slowdowns(Kind::Http, &[(30, 80), (300, 1_000), (30, 250), (3, 80)]);
+    assert_eq!(slowdowns[0].summary(), "TLS took 1.0 s instead of 80 ms");
 }
 
 /// Returns a detector that has observed slow TLS handshakes from minute 20 to minute 29.
-fn slow_detector() -> (Rule, Detector) {
-    let (rule, mut detector) = (Rule::of(Kind::Http, ms(MINUTE)), Detector::default());
+fn detector_in_slowdown() -> (DetectorConfig, Detector) {
+    let (rule, mut detector) = (DetectorConfig::new(Kind::Http, ms(MINUTE)), Detector::default());
     for minute in 0..30 {
         detector.observe(sample(minute, if minute < 20 { 80 } else { 900 }), &rule);
     }
@@ -95,35 +95,35 @@ fn slow_detector() -> (Rule, Detector) {
 }
 
 #[test]
-fn another_phase_is_another_slowdown() {
-    let (rule, mut detector) = slow_detector();
-    let waiting = |minute| Sample { phases: vec![0, 0, 80_000, 840_000, 0], ..sample(minute, 900) };
-    let ended = (30..40).find_map(|minute| detector.observe(waiting(minute), &rule)).unwrap();
+fn different_slow_phase_starts_new_slowdown() {
+    let (rule, mut detector) = detector_in_slowdown();
+    let slow_processing = |minute| Sample { phases: vec![0, 0, 80_000, 840_000, 0], ..sample(minute, 900) };
+    let ended = (30..40).find_map(|minute| detector.observe(slow_processing(minute), &rule)).unwrap();
     assert_eq!(ended.summary(), "TLS took 900 ms instead of 80 ms");
     assert_eq!(detector.slowdown(&rule).unwrap().started_at, ts(30 * MINUTE));
 }
 
 #[test]
-fn quick_failures_end_a_slowdown_and_timeouts_do_not() {
-    let (rule, mut detector) = slow_detector();
+fn fast_failures_end_slowdown_but_timeouts_do_not() {
+    let (rule, mut detector) = detector_in_slowdown();
     assert_eq!((0..9).find_map(|_| detector.observe_failure(us(10_000_000), &rule)), None);
     let ended = (0..3).find_map(|_| detector.observe_failure(us(5_000), &rule)).unwrap();
-    assert_eq!(ended.end, Some((ts(29 * MINUTE), Ending::Interrupted)));
+    assert_eq!(ended.end, Some((ts(29 * MINUTE), SlowdownEndReason::Interrupted)));
 }
 
 proptest! {
     #[test]
-    fn slowdowns_never_overlap_and_the_state_stays_small(
+    fn slowdowns_never_overlap_and_state_stays_bounded(
         runs in prop::collection::vec((1usize..25, 1i64..3_000), 1..20),
     ) {
-        let (rule, mut detector, mut free_from) =
-            (Rule::of(Kind::Icmp, ms(MINUTE)), Detector::default(), ts(0));
+        let (rule, mut detector, mut previous_end) =
+            (DetectorConfig::new(Kind::Icmp, ms(MINUTE)), Detector::default(), ts(0));
         for (minute, ms) in (0..).zip(runs.iter().flat_map(|(count, ms)| vec![*ms; *count])) {
             if let Some(ended) = detector.observe(sample(minute, ms), &rule) {
                 let (end, _) = ended.end.unwrap();
-                prop_assert!(free_from <= ended.started_at && ended.started_at < end);
-                prop_assert!(ended.observed > ended.usual);
-                free_from = end;
+                prop_assert!(previous_end <= ended.started_at && ended.started_at < end);
+                prop_assert!(ended.observed > ended.baseline);
+                previous_end = end;
             }
         }
         prop_assert!(detector.encoded_len() < 2_000);

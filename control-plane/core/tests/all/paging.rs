@@ -7,7 +7,7 @@ use hyperverge_control_core::notification::NoticeKind::{self, Opened, Resolved, 
 use hyperverge_control_core::notification::suppression::{ActiveSuppression, SuppressionKind};
 use hyperverge_control_core::paging::{
     Candidate, Cause, CauseKind, EvidenceSelector, Group, GroupRef, Input, Parent, ParentState,
-    Plan, Reach, Traits, Waiting, plan, shared,
+    Plan, EvidenceScope, GroupingAttributes, PendingIntent, plan, shared_causes,
 };
 use hyperverge_control_core::subject::SubjectKind;
 use hyperverge_control_core::time::{TimeDelta, Timestamp};
@@ -20,12 +20,12 @@ pub(crate) fn id(number: u128) -> IncidentId {
     IncidentId::from_u128(number)
 }
 
-fn waits(event_number: i64, kind: NoticeKind, due_at: Timestamp) -> Waiting {
-    Waiting { event_number, kind, due_at, quiet: false }
+fn pending_intent(event_number: i64, kind: NoticeKind, due_at: Timestamp) -> PendingIntent {
+    PendingIntent { event_number, kind, due_at, is_low_priority: false }
 }
 
 /// Returns a candidate for a monitor that is down, with its first notification due now.
-pub(crate) fn down(number: u128, host: &str) -> Candidate {
+pub(crate) fn down_candidate(number: u128, host: &str) -> Candidate {
     Candidate {
         incident_id: id(number),
         subject: SubjectKind::Monitor,
@@ -35,21 +35,21 @@ pub(crate) fn down(number: u128, host: &str) -> Candidate {
         started_at: NOW - ms(6_000),
         resolved: false,
         paged: false,
-        is_unheard: false,
-        failed_at: None,
+        is_undelivered: false,
+        quorum_failed_at: None,
         others_healthy_at: None,
         notified_by_region: false,
-        before_upgrade: false,
-        found_late: false,
-        recovers: false,
-        is_collected: false,
-        was_covered: false,
+        predates_upgrade: false,
+        detected_late: false,
+        is_recovering: false,
+        has_waited_for_group: false,
+        was_fully_suppressed: false,
         group: None,
-        waiting: vec![waits(1, Opened, NOW)],
-        traits: Traits { host: Some(host.to_owned()), ..Traits::default() },
+        pending: vec![pending_intent(1, Opened, NOW)],
+        attributes: GroupingAttributes { host: Some(host.to_owned()), ..GroupingAttributes::default() },
         parents: Vec::new(),
-        interval_ms: ms(60_000),
-        recheck_ms: ms(70_000),
+        interval: ms(60_000),
+        recovery_window: ms(70_000),
         suppression: None,
         ended_at: None,
         notify_at: None,
@@ -57,356 +57,356 @@ pub(crate) fn down(number: u128, host: &str) -> Candidate {
     }
 }
 
-fn decide(candidates: Vec<Candidate>) -> Plan {
+fn plan_candidates(candidates: Vec<Candidate>) -> Plan {
     plan(&Input { candidates, ..Input::default() }, NOW)
 }
 
-fn child(number: u128, parent: u128, state: ParentState) -> Candidate {
+fn child_candidate(number: u128, parent: u128, state: ParentState) -> Candidate {
     let parents = vec![Parent { name: format!("monitor-{parent}"), state }];
-    Candidate { parents, ..down(number, &format!("child-{number}.example")) }
+    Candidate { parents, ..down_candidate(number, &format!("child-{number}.example")) }
 }
 
 #[test]
-fn unrelated_incidents_notify_one_by_one() {
-    let plan = decide(vec![down(1, "a.example"), down(2, "b.example")]);
-    assert_eq!(plan.sends.len(), 2);
-    assert!(plan.forms.is_empty() && plan.sends.iter().all(|send| send.group.is_none()));
+fn unrelated_incidents_notify_separately() {
+    let plan = plan_candidates(vec![down_candidate(1, "a.example"), down_candidate(2, "b.example")]);
+    assert_eq!(plan.announcements.len(), 2);
+    assert!(plan.new_groups.is_empty() && plan.announcements.iter().all(|send| send.group.is_none()));
 }
 
 #[test]
-fn a_shared_host_is_one_notice_and_the_not_yet_due_come_along() {
-    let early = Candidate {
-        waiting: vec![waits(1, Opened, NOW + ms(4_000))],
+fn shared_host_groups_due_and_pending_incidents() {
+    let not_yet_due = Candidate {
+        pending: vec![pending_intent(1, Opened, NOW + ms(4_000))],
         started_at: NOW - ms(1_000),
-        ..down(3, "edge.example")
+        ..down_candidate(3, "edge.example")
     };
-    let plan = decide(vec![down(1, "edge.example"), down(2, "edge.example"), early]);
-    assert_eq!(plan.sends.len(), 1);
-    assert_eq!(plan.sends[0].group, Some(GroupRef::LedBy(id(1))));
-    let form = &plan.forms[0];
-    assert_eq!(form.cause, Cause { kind: CauseKind::Host, value: "edge.example".into() });
-    assert_eq!(form.summary, "3 monitors on the host edge.example are down");
-    assert_eq!((form.lead, &form.members), (id(1), &vec![id(2), id(3)]));
+    let plan = plan_candidates(vec![down_candidate(1, "edge.example"), down_candidate(2, "edge.example"), not_yet_due]);
+    assert_eq!(plan.announcements.len(), 1);
+    assert_eq!(plan.announcements[0].group, Some(GroupRef::LedBy(id(1))));
+    let group = &plan.new_groups[0];
+    assert_eq!(group.cause, Cause { kind: CauseKind::Host, value: "edge.example".into() });
+    assert_eq!(group.summary, "3 monitors on the host edge.example are down");
+    assert_eq!((group.lead, &group.members), (id(1), &vec![id(2), id(3)]));
     assert_eq!(plan.joins.len(), 2);
 }
 
 #[test]
-fn beginnings_far_apart_share_nothing() {
-    let old = Candidate { started_at: NOW - ms(900_000), ..down(1, "edge.example") };
-    assert_eq!(decide(vec![old, down(2, "edge.example")]).sends.len(), 2);
+fn incidents_starting_far_apart_are_not_grouped() {
+    let old = Candidate { started_at: NOW - ms(900_000), ..down_candidate(1, "edge.example") };
+    assert_eq!(plan_candidates(vec![old, down_candidate(2, "edge.example")]).announcements.len(), 2);
 }
 
 #[test]
-fn an_old_incident_keeps_nobody_from_being_grouped() {
+fn old_incident_does_not_prevent_grouping() {
     let old = Candidate {
         paged: true,
-        waiting: Vec::new(),
+        pending: Vec::new(),
         started_at: NOW - ms(90_000_000),
-        ..down(1, "edge.example")
+        ..down_candidate(1, "edge.example")
     };
-    let plan = decide(vec![old, down(2, "edge.example"), down(3, "edge.example")]);
-    assert_eq!((plan.sends.len(), plan.forms.len()), (1, 1));
-    assert_eq!((plan.forms[0].lead, &plan.forms[0].members), (id(2), &vec![id(3)]));
+    let plan = plan_candidates(vec![old, down_candidate(2, "edge.example"), down_candidate(3, "edge.example")]);
+    assert_eq!((plan.announcements.len(), plan.new_groups.len()), (1, 1));
+    assert_eq!((plan.new_groups[0].lead, &plan.new_groups[0].members), (id(2), &vec![id(3)]));
 }
 
 #[test]
-fn incident_notified_alone_resolves_alone() {
+fn individually_announced_incident_stays_out_of_group() {
     let notified =
-        |number| Candidate { paged: true, waiting: Vec::new(), ..down(number, "edge.example") };
-    let plan = decide(vec![notified(1), notified(2), down(3, "edge.example")]);
-    assert_eq!((plan.forms[0].lead, &plan.forms[0].members), (id(1), &vec![id(3)]));
+        |number| Candidate { paged: true, pending: Vec::new(), ..down_candidate(number, "edge.example") };
+    let plan = plan_candidates(vec![notified(1), notified(2), down_candidate(3, "edge.example")]);
+    assert_eq!((plan.new_groups[0].lead, &plan.new_groups[0].members), (id(1), &vec![id(3)]));
 }
 
 #[test]
-fn who_comes_late_joins_quietly() {
-    let notified = Candidate { paged: true, waiting: Vec::new(), ..down(1, "edge.example") };
-    let first = decide(vec![notified, down(2, "edge.example")]);
-    assert!(first.sends.is_empty(), "the first was told already");
-    assert_eq!((first.forms[0].lead, first.joins[0].incident_id), (id(1), id(2)));
+fn late_incident_joins_group_without_new_announcement() {
+    let notified = Candidate { paged: true, pending: Vec::new(), ..down_candidate(1, "edge.example") };
+    let first = plan_candidates(vec![notified, down_candidate(2, "edge.example")]);
+    assert!(first.announcements.is_empty(), "the first was told already");
+    assert_eq!((first.new_groups[0].lead, first.joins[0].incident_id), (id(1), id(2)));
 
     let group = Group {
         id: GroupId::from_u128(77),
-        cause: first.forms[0].cause.clone(),
+        cause: first.new_groups[0].cause.clone(),
         lead: id(1),
-        newest_started_at: NOW - ms(60_000),
-        interval_ms: ms(60_000),
-        quiet: false,
+        latest_started_at: NOW - ms(60_000),
+        interval: ms(60_000),
+        is_low_priority: false,
         unresolved: 2,
         severity: None,
     };
     let input = Input {
-        candidates: vec![down(3, "edge.example")],
+        candidates: vec![down_candidate(3, "edge.example")],
         groups: vec![group.clone()],
         ..Input::default()
     };
-    let late = plan(&input, NOW);
-    assert!(late.sends.is_empty());
+    let late_plan = plan(&input, NOW);
+    assert!(late_plan.announcements.is_empty());
     assert_eq!(
-        (late.joins[0].group, &late.joins[0].events),
-        (GroupRef::Known(GroupId::from_u128(77)), &vec![1])
+        (late_plan.joins[0].group, &late_plan.joins[0].events),
+        (GroupRef::Existing(GroupId::from_u128(77)), &vec![1])
     );
 
     // The group closes when its last member is resolved.
-    let over = |number: u128| Candidate {
+    let resolved_member = |number: u128| Candidate {
         resolved: true,
         paged: true,
         group: Some(GroupId::from_u128(77)),
         verdict: Verdict::Up,
-        waiting: vec![waits(5, Resolved, NOW)],
-        ..down(number, "edge.example")
+        pending: vec![pending_intent(5, Resolved, NOW)],
+        ..down_candidate(number, "edge.example")
     };
     let one_left = Input {
-        candidates: vec![over(1), over(2)],
+        candidates: vec![resolved_member(1), resolved_member(2)],
         groups: vec![Group { unresolved: 1, ..group.clone() }],
         ..Input::default()
     };
-    assert!(plan(&one_left, NOW).closes.is_empty());
+    assert!(plan(&one_left, NOW).closed_groups.is_empty());
     let mut none_left = Input { groups: vec![Group { unresolved: 0, ..group }], ..one_left };
-    assert_eq!(plan(&none_left, NOW).closes, [GroupId::from_u128(77)]);
-    none_left.candidates[1].waiting[0].due_at = NOW + ms(1_000);
-    assert!(plan(&none_left, NOW).closes.is_empty(), "an end waits for its record");
+    assert_eq!(plan(&none_left, NOW).closed_groups, [GroupId::from_u128(77)]);
+    none_left.candidates[1].pending[0].due_at = NOW + ms(1_000);
+    assert!(plan(&none_left, NOW).closed_groups.is_empty(), "an end waits for its record");
 }
 
 #[test]
-fn neighbour_in_a_network_notifies_alone() {
-    let seen = |number: u128, paged| {
+fn second_failure_in_same_network_notifies_separately() {
+    let in_network = |number: u128, paged| {
         let networks = BTreeSet::from(["192.0.2.0/24".to_owned()]);
-        let traits = Traits { networks, ..Traits::default() };
-        let waiting = if paged { Vec::new() } else { vec![waits(1, Opened, NOW)] };
-        Candidate { traits, paged, waiting, ..down(number, "") }
+        let attributes = GroupingAttributes { networks, ..GroupingAttributes::default() };
+        let pending = if paged { Vec::new() } else { vec![pending_intent(1, Opened, NOW)] };
+        Candidate { attributes, paged, pending, ..down_candidate(number, "") }
     };
 
-    let two = decide(vec![seen(1, true), seen(2, false)]);
-    assert_eq!((two.forms.len(), two.joins.len(), two.sends[0].incident_id), (0, 0, id(2)));
-    let three = decide(vec![seen(1, true), seen(2, false), seen(3, false)]);
-    assert_eq!((three.forms[0].members.len(), three.sends.len()), (2, 0));
-    let together = decide(vec![seen(1, false), seen(2, false)]);
-    assert_eq!((together.forms.len(), together.sends.len()), (1, 1), "of one moment");
+    let two_incidents = plan_candidates(vec![in_network(1, true), in_network(2, false)]);
+    assert_eq!((two_incidents.new_groups.len(), two_incidents.joins.len(), two_incidents.announcements[0].incident_id), (0, 0, id(2)));
+    let three_incidents = plan_candidates(vec![in_network(1, true), in_network(2, false), in_network(3, false)]);
+    assert_eq!((three_incidents.new_groups[0].members.len(), three_incidents.announcements.len()), (2, 0));
+    let simultaneous = plan_candidates(vec![in_network(1, false), in_network(2, false)]);
+    assert_eq!((simultaneous.new_groups.len(), simultaneous.announcements.len()), (1, 1), "of one moment");
 }
 
 #[test]
-fn a_region_of_which_most_is_well_is_no_cause() {
-    let seen = |number: u128| Candidate {
+fn mostly_healthy_region_is_not_common_cause() {
+    let regional_failure = |number: u128| Candidate {
         scope: Scope::Regional,
-        traits: Traits { regions: BTreeSet::from(["eu".into(), "us".into()]), ..Traits::default() },
-        ..down(number, "")
+        attributes: GroupingAttributes { regions: BTreeSet::from(["eu".into(), "us".into()]), ..GroupingAttributes::default() },
+        ..down_candidate(number, "")
     };
-    let candidates: Vec<_> = (1..4).map(seen).collect();
-    let grouped = decide(candidates.clone());
-    assert_eq!(grouped.forms[0].summary, "3 monitors seen from eu, us are down");
-    assert_eq!(decide(candidates[..2].to_vec()).sends.len(), 2, "two may be chance");
+    let candidates: Vec<_> = (1..4).map(regional_failure).collect();
+    let grouped = plan_candidates(candidates.clone());
+    assert_eq!(grouped.new_groups[0].summary, "3 monitors seen from eu, us are down");
+    assert_eq!(plan_candidates(candidates[..2].to_vec()).announcements.len(), 2, "two may be chance");
 
-    let region = grouped.forms[0].cause.clone();
+    let region = grouped.new_groups[0].cause.clone();
     let input = Input { candidates, population: [(region, 7)].into(), ..Input::default() };
-    assert_eq!(plan(&input, NOW).sends.len(), 3);
+    assert_eq!(plan(&input, NOW).announcements.len(), 3);
 }
 
 #[test]
-fn children_wait_for_their_parent_and_are_listed_with_it() {
-    let parent = down(1, "gateway.example");
-    let suppressed = decide(vec![parent.clone(), child(2, 1, ParentState::Down)]);
-    assert_eq!((suppressed.sends.len(), suppressed.sends[0].incident_id), (1, id(1)));
-    assert_eq!(suppressed.suppressions[0].why, "it depends on monitor-1, which is down");
-    assert_eq!(suppressed.forms[0].suppressed, [id(2)]);
+fn children_are_suppressed_and_listed_with_parent() {
+    let parent = down_candidate(1, "gateway.example");
+    let suppressed = plan_candidates(vec![parent.clone(), child_candidate(2, 1, ParentState::Down)]);
+    assert_eq!((suppressed.announcements.len(), suppressed.announcements[0].incident_id), (1, id(1)));
+    assert_eq!(suppressed.suppressions[0].explanation, "it depends on monitor-1, which is down");
+    assert_eq!(suppressed.new_groups[0].suppressed, [id(2)]);
     assert_eq!(
-        suppressed.forms[0].summary,
+        suppressed.new_groups[0].summary,
         "monitor-1 is down, and with it 1 monitor that depends on it"
     );
 
-    let confirming = decide(vec![child(2, 1, ParentState::Confirming { until: NOW + ms(9_000) })]);
-    assert!(confirming.sends.is_empty() && confirming.suppressions[0].until <= NOW + ms(1_000));
+    let confirming = plan_candidates(vec![child_candidate(2, 1, ParentState::Confirming { until: NOW + ms(9_000) })]);
+    assert!(confirming.announcements.is_empty() && confirming.suppressions[0].until <= NOW + ms(1_000));
 
-    let back = child(2, 1, ParentState::Well { since: NOW - ms(1_000), seen_at: None });
-    assert!(decide(vec![back]).sends.is_empty(), "it has not looked again yet");
-    let still = child(2, 1, ParentState::Well { since: NOW - ms(70_000), seen_at: None });
-    let still = Candidate { started_at: NOW - ms(100_000), group: None, ..still };
-    assert_eq!(decide(vec![still]).sends.len(), 1, "released");
+    let parent_just_recovered = child_candidate(2, 1, ParentState::Healthy { since: NOW - ms(1_000), last_healthy_at: None });
+    assert!(plan_candidates(vec![parent_just_recovered]).announcements.is_empty(), "it has not looked again yet");
+    let still_failing = child_candidate(2, 1, ParentState::Healthy { since: NOW - ms(70_000), last_healthy_at: None });
+    let still_failing = Candidate { started_at: NOW - ms(100_000), group: None, ..still_failing };
+    assert_eq!(plan_candidates(vec![still_failing]).announcements.len(), 1, "released");
 
-    let flaps = Candidate {
+    let parent_flapping = Candidate {
         started_at: NOW - ms(211_000),
-        ..child(2, 1, ParentState::Well { since: NOW - ms(1_000), seen_at: None })
+        ..child_candidate(2, 1, ParentState::Healthy { since: NOW - ms(1_000), last_healthy_at: None })
     };
-    assert_eq!(decide(vec![flaps]).sends.len(), 1, "the parent comes and goes");
+    assert_eq!(plan_candidates(vec![parent_flapping]).announcements.len(), 1, "the parent comes and goes");
 
     assert_eq!(
-        decide(vec![child(2, 1, ParentState::Well { since: ts(0), seen_at: None })]).sends.len(),
+        plan_candidates(vec![child_candidate(2, 1, ParentState::Healthy { since: ts(0), last_healthy_at: None })]).announcements.len(),
         1
     );
-    assert_eq!(decide(vec![child(2, 1, ParentState::Unknown)]).sends.len(), 1);
+    assert_eq!(plan_candidates(vec![child_candidate(2, 1, ParentState::Unknown)]).announcements.len(), 1);
 }
 
 #[test]
-fn parent_that_nobody_hears_of_suppresses_nothing() {
+fn unreported_parent_outage_does_not_suppress_child() {
     let child_is_sent = |parent: Candidate| {
-        let sends = decide(vec![parent, child(2, 1, ParentState::Down)]).sends;
+        let sends = plan_candidates(vec![parent, child_candidate(2, 1, ParentState::Down)]).announcements;
         sends.iter().any(|send| send.incident_id == id(2))
     };
 
-    let held = Candidate { paged: true, waiting: Vec::new(), ..down(1, "db.example") };
-    assert!(!child_is_sent(held.clone()));
-    let unheard = Candidate { is_unheard: true, ..held };
-    assert!(child_is_sent(unheard.clone()));
+    let announced = Candidate { paged: true, pending: Vec::new(), ..down_candidate(1, "db.example") };
+    assert!(!child_is_sent(announced.clone()));
+    let undelivered = Candidate { is_undelivered: true, ..announced };
+    assert!(child_is_sent(undelivered.clone()));
 
     let (kind, name) = (SuppressionKind::Silence, String::new());
     let suppression =
         Some(ActiveSuppression { until: NOW + ms(1), kind, id: SuppressionId::from_u128(9), name });
-    assert!(!child_is_sent(Candidate { suppression, ..unheard }));
+    assert!(!child_is_sent(Candidate { suppression, ..undelivered }));
 
-    let after = |ms| Candidate { notify_at: Some(NOW + ms), ..down(1, "db.example") };
+    let delayed_by = |ms| Candidate { notify_at: Some(NOW + ms), ..down_candidate(1, "db.example") };
     assert_eq!(
-        [30_000, 3_600_000].map(|ms| child_is_sent(after(TimeDelta::from_millis(ms)))),
+        [30_000, 3_600_000].map(|ms| child_is_sent(delayed_by(TimeDelta::from_millis(ms)))),
         [false, true]
     );
 }
 
 #[test]
-fn child_needs_a_failed_check_after_the_recovery_of_its_parent() {
-    let sent = |failed_at| {
-        let child = child(2, 1, ParentState::Well { since: NOW - ms(5_000), seen_at: None });
-        decide(vec![Candidate { started_at: NOW - ms(600_000), failed_at, ..child }]).sends.len()
+fn child_notifies_only_if_failing_after_parent_recovers() {
+    let send_count = |quorum_failed_at| {
+        let child = child_candidate(2, 1, ParentState::Healthy { since: NOW - ms(5_000), last_healthy_at: None });
+        plan_candidates(vec![Candidate { started_at: NOW - ms(600_000), quorum_failed_at, ..child }]).announcements.len()
     };
-    assert_eq!([Some(NOW - ms(6_000)), Some(NOW - ms(4_000))].map(sent), [0, 1]);
+    assert_eq!([Some(NOW - ms(6_000)), Some(NOW - ms(4_000))].map(send_count), [0, 1]);
 }
 
 #[test]
-fn parent_without_data_suppresses_earlier_failures_for_a_while() {
-    let of = |since| decide(vec![child(2, 1, ParentState::Lost { since })]);
+fn stale_parent_temporarily_suppresses_earlier_failures() {
+    let plan_recent_failure = |since| plan_candidates(vec![child_candidate(2, 1, ParentState::StaleWhileDown { since })]);
     // The child started failing 6 s ago.
-    let suppressed = of(NOW - ms(5_999));
-    assert_eq!(suppressed.sends.len(), 0);
+    let suppressed = plan_recent_failure(NOW - ms(5_999));
+    assert_eq!(suppressed.announcements.len(), 0);
     assert_eq!(
-        suppressed.suppressions[0].why,
+        suppressed.suppressions[0].explanation,
         "it depends on monitor-1, which was down when it was last seen"
     );
     assert!(suppressed.suppressions[0].until <= NOW - ms(5_999) + ms(120_000));
-    assert_eq!(of(NOW - ms(6_000)).sends.len(), 1, "it began when nobody saw the parent any more");
+    assert_eq!(plan_recent_failure(NOW - ms(6_000)).announcements.len(), 1, "it began when nobody saw the parent any more");
 
-    let old = |since| {
-        let child = child(2, 1, ParentState::Lost { since });
-        decide(vec![Candidate { started_at: NOW - ms(300_000), ..child }])
+    let plan_old_failure = |since| {
+        let child = child_candidate(2, 1, ParentState::StaleWhileDown { since });
+        plan_candidates(vec![Candidate { started_at: NOW - ms(300_000), ..child }])
     };
-    assert_eq!(old(NOW - ms(119_999)).sends.len(), 0);
-    assert_eq!(old(NOW - ms(120_000)).sends.len(), 1, "trouble of ours hides nothing for long");
-    assert_eq!(old(NOW + ms(3_600_000)).sends.len(), 1, "the clock was set back");
+    assert_eq!(plan_old_failure(NOW - ms(119_999)).announcements.len(), 0);
+    assert_eq!(plan_old_failure(NOW - ms(120_000)).announcements.len(), 1, "trouble of ours hides nothing for long");
+    assert_eq!(plan_old_failure(NOW + ms(3_600_000)).announcements.len(), 1, "the clock was set back");
 }
 
 #[test]
-fn dependency_circle_suppresses_only_the_later_failure() {
-    let first = Candidate { started_at: NOW - ms(9_000), ..child(1, 2, ParentState::Down) };
-    let plan = decide(vec![first, child(2, 1, ParentState::Down)]);
-    assert_eq!((plan.sends.len(), plan.sends[0].incident_id), (1, id(1)));
+fn dependency_cycle_suppresses_only_later_failure() {
+    let first = Candidate { started_at: NOW - ms(9_000), ..child_candidate(1, 2, ParentState::Down) };
+    let plan = plan_candidates(vec![first, child_candidate(2, 1, ParentState::Down)]);
+    assert_eq!((plan.announcements.len(), plan.announcements[0].incident_id), (1, id(1)));
 }
 
 #[test]
-fn a_quorum_that_is_not_there_any_more_pages_nobody() {
-    let with = |verdict| decide(vec![Candidate { verdict, ..down(1, "a.example") }]);
-    assert_eq!(with(Verdict::Unknown).suppressions.len(), 1);
+fn lost_quorum_sends_no_notification() {
+    let plan_with_verdict = |verdict| plan_candidates(vec![Candidate { verdict, ..down_candidate(1, "a.example") }]);
+    assert_eq!(plan_with_verdict(Verdict::Unknown).suppressions.len(), 1);
     for verdict in [Verdict::Up, Verdict::Degraded] {
-        let plan = with(verdict);
-        assert_eq!((plan.sends.len(), plan.folds.len()), (0, 1));
+        let plan = plan_with_verdict(verdict);
+        assert_eq!((plan.announcements.len(), plan.dismissals.len()), (0, 1));
     }
 }
 
 #[test]
-fn notification_of_an_outage_waits_while_its_last_regions_recover() {
+fn outage_notification_waits_while_regions_recover() {
     let plan =
-        decide(vec![Candidate { verdict: Verdict::Up, recovers: true, ..down(1, "a.example") }]);
-    assert_eq!((plan.sends.len(), plan.folds.len()), (0, 0));
-    assert_eq!(plan.suppressions[0].why, "its regions are recovering");
+        plan_candidates(vec![Candidate { verdict: Verdict::Up, is_recovering: true, ..down_candidate(1, "a.example") }]);
+    assert_eq!((plan.announcements.len(), plan.dismissals.len()), (0, 0));
+    assert_eq!(plan.suppressions[0].explanation, "its regions are recovering");
 }
 
 #[test]
-fn two_outages_of_one_monitor_are_no_group() {
-    let first = down(1, "a.example");
-    let second = Candidate { name: first.name.clone(), ..down(2, "a.example") };
-    let plan = decide(vec![first, second]);
-    assert_eq!((plan.forms.len(), plan.sends.len()), (0, 2));
+fn outages_of_same_monitor_are_not_grouped() {
+    let first = down_candidate(1, "a.example");
+    let second = Candidate { name: first.name.clone(), ..down_candidate(2, "a.example") };
+    let plan = plan_candidates(vec![first, second]);
+    assert_eq!((plan.new_groups.len(), plan.announcements.len()), (0, 2));
 }
 
 #[test]
-fn outage_within_a_past_silence_notifies_nobody() {
-    let over = |was_covered| Candidate {
+fn fully_silenced_outage_sends_no_notification() {
+    let resolved_outage = |was_fully_suppressed| Candidate {
         resolved: true,
-        was_covered,
-        waiting: vec![waits(1, Opened, NOW), waits(2, Resolved, NOW)],
-        ..down(1, "a.example")
+        was_fully_suppressed,
+        pending: vec![pending_intent(1, Opened, NOW), pending_intent(2, Resolved, NOW)],
+        ..down_candidate(1, "a.example")
     };
-    assert_eq!(decide(vec![over(false)]).sends.len(), 1);
-    assert_eq!(decide(vec![over(true)]).sends, []);
+    assert_eq!(plan_candidates(vec![resolved_outage(false)]).announcements.len(), 1);
+    assert_eq!(plan_candidates(vec![resolved_outage(true)]).announcements, []);
 }
 
 #[test]
-fn silence_decides_nothing_while_the_end_waits_for_the_record() {
-    let held = Candidate {
+fn silenced_outage_waits_for_verdict_history() {
+    let pending = Candidate {
         resolved: true,
-        was_covered: true,
-        waiting: vec![waits(1, Opened, NOW + ms(75_000)), waits(2, Resolved, NOW + ms(75_000))],
-        ..down(1, "a.example")
+        was_fully_suppressed: true,
+        pending: vec![pending_intent(1, Opened, NOW + ms(75_000)), pending_intent(2, Resolved, NOW + ms(75_000))],
+        ..down_candidate(1, "a.example")
     };
-    assert_eq!(decide(vec![held]), Plan::default());
+    assert_eq!(plan_candidates(vec![pending]), Plan::default());
 }
 
 #[test]
-fn unnotified_incident_below_quorum_notifies_low_priority_routes() {
-    let fell = Candidate {
+fn outage_dropping_below_quorum_sends_low_priority_notification() {
+    let below_quorum = Candidate {
         verdict: Verdict::Up,
-        waiting: vec![
-            waits(1, Opened, NOW),
-            Waiting { quiet: true, ..waits(2, Opened, NOW + ms(1_000)) },
+        pending: vec![
+            pending_intent(1, Opened, NOW),
+            PendingIntent { is_low_priority: true, ..pending_intent(2, Opened, NOW + ms(1_000)) },
         ],
-        ..down(1, "a.example")
+        ..down_candidate(1, "a.example")
     };
-    let first = decide(vec![fell.clone()]);
-    assert_eq!((first.sends.len(), &first.folds[0].events), (0, &vec![1]));
+    let first = plan_candidates(vec![below_quorum.clone()]);
+    assert_eq!((first.announcements.len(), &first.dismissals[0].events), (0, &vec![1]));
 
     let later = plan(
         &Input {
-            candidates: vec![Candidate { waiting: fell.waiting[1..].to_vec(), ..fell }],
+            candidates: vec![Candidate { pending: below_quorum.pending[1..].to_vec(), ..below_quorum }],
             ..Input::default()
         },
         NOW + ms(1_000),
     );
-    assert_eq!((later.sends[0].event_number, later.sends[0].quiet), (2, true));
+    assert_eq!((later.announcements[0].event_number, later.announcements[0].is_low_priority), (2, true));
 }
 
 #[test]
-fn a_parent_that_was_well_all_along_is_no_cause() {
-    let of = |state| decide(vec![child(2, 1, state), child(3, 1, state)]);
-    let well = of(ParentState::Well { since: NOW - ms(90_000), seen_at: None });
-    assert_eq!((well.forms.len(), well.sends.len()), (0, 2));
-    let unknown = of(ParentState::Unknown);
-    assert_eq!((unknown.forms[0].cause.kind, unknown.sends.len()), (CauseKind::Parent, 1));
+fn healthy_parent_is_not_common_cause() {
+    let plan_with_parent = |state| plan_candidates(vec![child_candidate(2, 1, state), child_candidate(3, 1, state)]);
+    let healthy = plan_with_parent(ParentState::Healthy { since: NOW - ms(90_000), last_healthy_at: None });
+    assert_eq!((healthy.new_groups.len(), healthy.announcements.len()), (0, 2));
+    let unknown = plan_with_parent(ParentState::Unknown);
+    assert_eq!((unknown.new_groups[0].cause.kind, unknown.announcements.len()), (CauseKind::Parent, 1));
 
     // A late child joins a group led by a sibling, but not a group led by the parent.
-    let late = |lead: Candidate| {
+    let plan_late_child = |lead: Candidate| {
         let group = Group {
             cause: Cause { kind: CauseKind::Parent, value: "monitor-1".to_owned() },
             lead: lead.incident_id,
-            quiet: false,
-            ..quiet_group(1)
+            is_low_priority: false,
+            ..low_priority_group(1)
         };
-        let lead = Candidate { paged: true, group: Some(group.id), waiting: Vec::new(), ..lead };
-        beside(vec![lead, child(9, 1, ParentState::Unknown)], group)
+        let lead = Candidate { paged: true, group: Some(group.id), pending: Vec::new(), ..lead };
+        plan_with_group(vec![lead, child_candidate(9, 1, ParentState::Unknown)], group)
     };
-    let sibling = late(child(2, 1, ParentState::Unknown));
-    assert_eq!((sibling.joins.len(), sibling.sends.len()), (1, 0));
-    let parent = late(down(1, "parent.example"));
-    assert_eq!((parent.joins.len(), parent.sends.len()), (0, 1));
+    let sibling = plan_late_child(child_candidate(2, 1, ParentState::Unknown));
+    assert_eq!((sibling.joins.len(), sibling.announcements.len()), (1, 0));
+    let parent = plan_late_child(down_candidate(1, "parent.example"));
+    assert_eq!((parent.joins.len(), parent.announcements.len()), (0, 1));
 }
 
 #[test]
-fn old_failure_does_not_count_among_those_that_began_together() {
-    let network = |number, started_at| Candidate {
+fn shared_causes_ignore_old_failures() {
+    let in_network = |number, started_at| Candidate {
         started_at,
-        traits: Traits { networks: ["192.0.2.0/24".to_owned()].into(), ..Traits::default() },
-        ..down(number, "unused.example")
+        attributes: GroupingAttributes { networks: ["192.0.2.0/24".to_owned()].into(), ..GroupingAttributes::default() },
+        ..down_candidate(number, "unused.example")
     };
     let cause = Cause { kind: CauseKind::Network, value: "192.0.2.0/24".to_owned() };
-    let old = network(1, NOW - ms(90_000_000));
-    let now = [network(2, NOW - ms(6_000)), network(3, NOW - ms(3_000))];
-    let all = [&[old.clone()][..], &now[..]].concat();
-    assert_eq!(shared(&all).get(&cause), Some(&(2, NOW - ms(6_000))));
-    assert!(shared(&[old, now[0].clone()]).is_empty(), "one beside an old one is alone");
+    let old = in_network(1, NOW - ms(90_000_000));
+    let recent = [in_network(2, NOW - ms(6_000)), in_network(3, NOW - ms(3_000))];
+    let candidates = [&[old.clone()][..], &recent[..]].concat();
+    assert_eq!(shared_causes(&candidates).get(&cause), Some(&(2, NOW - ms(6_000))));
+    assert!(shared_causes(&[old, recent[0].clone()]).is_empty(), "one beside an old one is alone");
 }
 
 #[test]
@@ -417,175 +417,175 @@ fn suppressed_incident_notifies_afterwards_unless_resolved() {
         id: SuppressionId::from_u128(9),
         name: "work".into(),
     };
-    let silenced = Candidate { suppression: Some(suppression), ..down(1, "a.example") };
-    let plan = decide(vec![silenced.clone()]);
-    assert_eq!(plan.suppressions[0].why, "suppressed by the silence work");
+    let silenced = Candidate { suppression: Some(suppression), ..down_candidate(1, "a.example") };
+    let plan = plan_candidates(vec![silenced.clone()]);
+    assert_eq!(plan.suppressions[0].explanation, "suppressed by the silence work");
 
-    let over = Candidate {
+    let resolved = Candidate {
         resolved: true,
-        waiting: vec![waits(1, Opened, NOW), waits(2, Resolved, NOW)],
+        pending: vec![pending_intent(1, Opened, NOW), pending_intent(2, Resolved, NOW)],
         ..silenced
     };
-    let plan = decide(vec![over.clone()]);
-    assert_eq!((plan.sends.len(), plan.folds[0].events.len()), (0, 2));
+    let plan = plan_candidates(vec![resolved.clone()]);
+    assert_eq!((plan.announcements.len(), plan.dismissals[0].events.len()), (0, 2));
 
     // The resolved incident stays suppressed even if its opening notification is about to become
     // due.
-    let almost = Candidate {
-        waiting: vec![waits(1, Opened, NOW + ms(2_000)), waits(2, Resolved, NOW)],
-        ..over.clone()
+    let almost_due = Candidate {
+        pending: vec![pending_intent(1, Opened, NOW + ms(2_000)), pending_intent(2, Resolved, NOW)],
+        ..resolved.clone()
     };
-    assert_eq!(decide(vec![almost]).sends.len(), 0);
-    let notified = decide(vec![Candidate { suppression: None, ..over.clone() }]);
-    assert!(notified.sends[0].opening_included && notified.sends[0].kind == Resolved);
+    assert_eq!(plan_candidates(vec![almost_due]).announcements.len(), 0);
+    let notified = plan_candidates(vec![Candidate { suppression: None, ..resolved.clone() }]);
+    assert!(notified.announcements[0].opening_included && notified.announcements[0].kind == Resolved);
 
     // An announced outage always gets a recovery notification, even during a silence.
-    let paged = Candidate { paged: true, waiting: vec![waits(2, Resolved, NOW)], ..over };
-    assert_eq!(decide(vec![paged]).sends.len(), 1);
+    let paged = Candidate { paged: true, pending: vec![pending_intent(2, Resolved, NOW)], ..resolved };
+    assert_eq!(plan_candidates(vec![paged]).announcements.len(), 1);
 }
 
 #[test]
-fn quiet_incidents_never_lead_loud_ones() {
-    let quiet = |number| Candidate {
+fn low_priority_incidents_never_lead_outage_groups() {
+    let low_priority = |number| Candidate {
         verdict: Verdict::Up,
         scope: Scope::Local,
-        waiting: vec![Waiting { quiet: true, ..waits(1, Opened, NOW) }],
-        ..down(number, "edge.example")
+        pending: vec![PendingIntent { is_low_priority: true, ..pending_intent(1, Opened, NOW) }],
+        ..down_candidate(number, "edge.example")
     };
-    let plan = decide(vec![quiet(1), quiet(2), down(3, "edge.example")]);
-    let loud: Vec<_> = plan.sends.iter().filter(|send| !send.quiet).collect();
-    assert_eq!((loud.len(), loud[0].incident_id, loud[0].group), (1, id(3), None));
-    assert!(plan.forms.iter().all(|form| form.quiet));
+    let plan = plan_candidates(vec![low_priority(1), low_priority(2), down_candidate(3, "edge.example")]);
+    let high_priority: Vec<_> = plan.announcements.iter().filter(|send| !send.is_low_priority).collect();
+    assert_eq!((high_priority.len(), high_priority[0].incident_id, high_priority[0].group), (1, id(3), None));
+    assert!(plan.new_groups.iter().all(|form| form.is_low_priority));
 }
 
 /// Returns a monitor that is now down, after being announced as part of a low-priority group.
-fn notified_quietly(number: u128) -> Candidate {
-    Candidate { group: Some(GroupId::from_u128(77)), ..down(number, "edge.example") }
+fn low_priority_member(number: u128) -> Candidate {
+    Candidate { group: Some(GroupId::from_u128(77)), ..down_candidate(number, "edge.example") }
 }
 
 /// Returns a low-priority group led by incident 1, with `unresolved` open members.
-pub(crate) fn quiet_group(unresolved: u32) -> Group {
+pub(crate) fn low_priority_group(unresolved: u32) -> Group {
     Group {
         id: GroupId::from_u128(77),
         cause: Cause { kind: CauseKind::Host, value: "edge.example".to_owned() },
         lead: id(1),
-        newest_started_at: NOW - ms(6_000),
-        interval_ms: ms(60_000),
-        quiet: true,
+        latest_started_at: NOW - ms(6_000),
+        interval: ms(60_000),
+        is_low_priority: true,
         unresolved,
         severity: None,
     }
 }
 
-fn beside(candidates: Vec<Candidate>, group: Group) -> Plan {
+fn plan_with_group(candidates: Vec<Candidate>, group: Group) -> Plan {
     plan(&Input { candidates, groups: vec![group], ..Input::default() }, NOW)
 }
 
 #[test]
-fn low_priority_member_leaves_its_group_when_notified_with_quorum() {
-    let together = beside(vec![notified_quietly(1), notified_quietly(2)], quiet_group(2));
-    assert_eq!(together.leaves, [id(1), id(2)]);
-    assert_eq!((together.sends.len(), together.sends[0].quiet), (1, false));
-    let form = &together.forms[0];
-    assert_eq!((form.lead, &form.members, form.quiet), (id(1), &vec![id(2)], false));
-    assert!(together.closes.is_empty(), "it has members until this was carried out");
+fn member_leaves_low_priority_group_on_reaching_quorum() {
+    let two_members = plan_with_group(vec![low_priority_member(1), low_priority_member(2)], low_priority_group(2));
+    assert_eq!(two_members.ungrouped, [id(1), id(2)]);
+    assert_eq!((two_members.announcements.len(), two_members.announcements[0].is_low_priority), (1, false));
+    let new_group = &two_members.new_groups[0];
+    assert_eq!((new_group.lead, &new_group.members, new_group.is_low_priority), (id(1), &vec![id(2)], false));
+    assert!(two_members.closed_groups.is_empty(), "it has members until this was carried out");
 
-    let alone = beside(vec![notified_quietly(1)], quiet_group(2));
-    assert_eq!((alone.leaves.len(), alone.forms.len(), alone.sends[0].group), (1, 0, None));
+    let one_member = plan_with_group(vec![low_priority_member(1)], low_priority_group(2));
+    assert_eq!((one_member.ungrouped.len(), one_member.new_groups.len(), one_member.announcements[0].group), (1, 0, None));
 
-    let child = child(9, 1, ParentState::Down);
-    let with_child = beside(vec![notified_quietly(1), child], quiet_group(2));
-    assert_eq!((&with_child.forms[0].suppressed, with_child.joins.len()), (&vec![id(9)], 0));
+    let child = child_candidate(9, 1, ParentState::Down);
+    let with_child = plan_with_group(vec![low_priority_member(1), child], low_priority_group(2));
+    assert_eq!((&with_child.new_groups[0].suppressed, with_child.joins.len()), (&vec![id(9)], 0));
 }
 
 #[test]
-fn what_is_quiet_comes_into_no_group_that_people_are_paged_for() {
-    let quiet = Candidate {
+fn low_priority_incident_does_not_join_outage_group() {
+    let low_priority = Candidate {
         verdict: Verdict::Up,
         scope: Scope::Local,
-        waiting: vec![Waiting { quiet: true, ..waits(1, Opened, NOW) }],
-        ..down(3, "edge.example")
+        pending: vec![PendingIntent { is_low_priority: true, ..pending_intent(1, Opened, NOW) }],
+        ..down_candidate(3, "edge.example")
     };
-    let paged = Group { quiet: false, ..quiet_group(2) };
-    let plan = beside(vec![quiet], paged.clone());
-    assert!(plan.joins.is_empty() && plan.sends[0].quiet, "{plan:?}");
+    let outage_group = Group { is_low_priority: false, ..low_priority_group(2) };
+    let plan = plan_with_group(vec![low_priority], outage_group.clone());
+    assert!(plan.joins.is_empty() && plan.announcements[0].is_low_priority, "{plan:?}");
 
     // Once the monitor is down, it joins the group like any other late incident.
-    let notified = down(3, "edge.example");
-    let plan = beside(vec![notified], paged);
+    let outage = down_candidate(3, "edge.example");
+    let plan = plan_with_group(vec![outage], outage_group);
     assert_eq!(
-        (plan.joins[0].group, plan.sends.len()),
-        (GroupRef::Known(GroupId::from_u128(77)), 0)
+        (plan.joins[0].group, plan.announcements.len()),
+        (GroupRef::Existing(GroupId::from_u128(77)), 0)
     );
 }
 
 #[test]
-fn evidence_leaves_out_what_shares_no_more_than_a_well_network() {
-    let seen = |number: u128| {
-        let traits =
-            Traits { networks: BTreeSet::from(["192.0.2.0/24".into()]), ..Traits::default() };
-        Candidate { traits, ..down(number, "") }
+fn evidence_omits_incidents_sharing_only_healthy_network() {
+    let in_network = |number: u128| {
+        let attributes =
+            GroupingAttributes { networks: BTreeSet::from(["192.0.2.0/24".into()]), ..GroupingAttributes::default() };
+        Candidate { attributes, ..down_candidate(number, "") }
     };
-    let candidates: Vec<_> = (1..=50).map(seen).collect();
+    let candidates: Vec<_> = (1..=50).map(in_network).collect();
     let network = Cause { kind: CauseKind::Network, value: "192.0.2.0/24".into() };
-    let of_one = |population| {
+    let evidence_size = |population| {
         let population = [(network.clone(), population)].into();
         let input = Input { candidates: candidates.clone(), population, ..Input::default() };
-        let (part, left_out) = EvidenceSelector::new(&input).of(id(7), Reach::Causes, 100);
-        let then = plan(&input, NOW).about(id(7));
-        assert!(plan(&part, NOW).has(&then, left_out > 0), "decides the same again");
-        (part.candidates.len(), left_out)
+        let (subset, omitted) = EvidenceSelector::new(&input).select(id(7), EvidenceScope::Causes, 100);
+        let original = plan(&input, NOW).for_incident(id(7));
+        assert!(plan(&subset, NOW).includes(&original, omitted > 0), "decides the same again");
+        (subset.candidates.len(), omitted)
     };
 
-    assert_eq!(of_one(200), (1, 0), "of 200 that share it most are well");
-    assert_eq!(of_one(60), (50, 0));
+    assert_eq!(evidence_size(200), (1, 0), "of 200 that share it most are well");
+    assert_eq!(evidence_size(60), (50, 0));
 }
 
 #[test]
-fn thousands_at_once_are_one_notice() {
-    let all: Vec<_> = (0..2_800)
+fn thousands_of_simultaneous_failures_send_one_notification() {
+    let candidates: Vec<_> = (0..2_800)
         .map(|number| {
-            let mut one = down(number, &format!("shop-{number}.example"));
-            one.traits.addresses.insert("192.0.2.7".into());
-            one.traits.networks.insert("192.0.2.0/24".into());
-            one
+            let mut candidate = down_candidate(number, &format!("shop-{number}.example"));
+            candidate.attributes.addresses.insert("192.0.2.7".into());
+            candidate.attributes.networks.insert("192.0.2.0/24".into());
+            candidate
         })
         .collect();
-    let plan = decide(all);
-    assert_eq!((plan.sends.len(), plan.forms.len(), plan.joins.len()), (1, 1, 2_799));
-    assert_eq!(plan.forms[0].cause.kind, CauseKind::Address);
+    let plan = plan_candidates(candidates);
+    assert_eq!((plan.announcements.len(), plan.new_groups.len(), plan.joins.len()), (1, 1, 2_799));
+    assert_eq!(plan.new_groups[0].cause.kind, CauseKind::Address);
 }
 
 pub(crate) fn any_candidate() -> impl Strategy<Value = Candidate> {
-    let waiting = prop::collection::vec((0u8..3, -10i64..10, any::<bool>()), 0..4);
-    (0u128..40, 0u8..3, waiting, any::<[bool; 4]>(), 0usize..4, -200i64..0, 0u8..6).prop_map(
+    let intents = prop::collection::vec((0u8..3, -10i64..10, any::<bool>()), 0..4);
+    (0u128..40, 0u8..3, intents, any::<[bool; 4]>(), 0usize..4, -200i64..0, 0u8..6).prop_map(
         |(
             number,
             host,
-            waiting,
+            intents,
             [resolved, paged, grouped, suppressed],
             verdict,
-            began,
+            start_offset,
             parent,
         )| {
             let verdict =
                 [Verdict::Down, Verdict::Up, Verdict::Unknown, Verdict::Degraded][verdict];
-            let waiting = (1..).zip(waiting).map(|(event, (kind, due, quiet))| Waiting {
-                quiet: quiet && kind != 1,
-                ..waits(
+            let intents = (1..).zip(intents).map(|(event, (kind, due, low_priority))| PendingIntent {
+                is_low_priority: low_priority && kind != 1,
+                ..pending_intent(
                     event,
                     [Opened, Widened, Resolved][usize::from(kind)],
                     NOW + ms(due * 1_000),
                 )
             });
-            let state = [
+            let parent_states = [
                 ParentState::Unknown,
                 ParentState::Down,
-                ParentState::Lost { since: NOW - ms(5_000) },
+                ParentState::StaleWhileDown { since: NOW - ms(5_000) },
                 ParentState::Confirming { until: NOW + ms(5_000) },
-                ParentState::Well { since: NOW - ms(5_000), seen_at: None },
+                ParentState::Healthy { since: NOW - ms(5_000), last_healthy_at: None },
             ];
-            let parents = state
+            let parents = parent_states
                 .get(usize::from(parent))
                 .map(|state| Parent { name: format!("monitor-{}", number % 7), state: *state });
             Candidate {
@@ -593,8 +593,8 @@ pub(crate) fn any_candidate() -> impl Strategy<Value = Candidate> {
                 resolved,
                 paged,
                 group: grouped.then_some(GroupId::from_u128(1_000)),
-                waiting: waiting.collect(),
-                started_at: NOW + ms(began * 1_000),
+                pending: intents.collect(),
+                started_at: NOW + ms(start_offset * 1_000),
                 parents: parents.into_iter().collect(),
                 suppression: suppressed.then(|| ActiveSuppression {
                     until: NOW + ms(9_000),
@@ -602,23 +602,23 @@ pub(crate) fn any_candidate() -> impl Strategy<Value = Candidate> {
                     id: SuppressionId::from_u128(5),
                     name: "window".into(),
                 }),
-                ..down(number, &format!("host-{host}.example"))
+                ..down_candidate(number, &format!("host-{host}.example"))
             }
         },
     )
 }
 
 #[test]
-fn outage_found_late_is_notified_apart_from_present_ones() {
+fn late_detected_outage_is_not_grouped_with_ongoing() {
     let late = Candidate {
-        found_late: true,
+        detected_late: true,
         resolved: true,
         verdict: Verdict::Up,
-        waiting: vec![waits(1, Opened, NOW), waits(2, Resolved, NOW)],
-        ..down(1, "edge.example")
+        pending: vec![pending_intent(1, Opened, NOW), pending_intent(2, Resolved, NOW)],
+        ..down_candidate(1, "edge.example")
     };
-    let input = Input { candidates: vec![late, down(2, "edge.example")], ..Input::default() };
-    let sends = plan(&input, NOW).sends;
+    let input = Input { candidates: vec![late, down_candidate(2, "edge.example")], ..Input::default() };
+    let sends = plan(&input, NOW).announcements;
     let sent: Vec<_> = sends.iter().map(|send| (send.incident_id, send.kind, send.group)).collect();
     assert_eq!(sent, [(id(2), Opened, None), (id(1), Resolved, None)]);
 }
@@ -627,19 +627,19 @@ proptest! {
     /// For any pending intents, no intent is settled twice, no outage is announced unless the
     /// verdict is down, and no suppressed notification is sent.
     #[test]
-    fn everything_is_settled_once_and_no_page_lacks_a_quorum(
-        all in prop::collection::vec(any_candidate(), 0..24), unresolved in 0u32..3, quiet: bool,
+    fn intents_settle_once_and_outages_require_quorum(
+        generated in prop::collection::vec(any_candidate(), 0..24), unresolved in 0u32..3, quiet: bool,
     ) {
-        let mut seen = BTreeSet::new();
-        let candidates: Vec<_> = all.into_iter().filter(|one| seen.insert(one.incident_id)).collect();
-        let lead = candidates.first().map_or(id(0), |one| one.incident_id);
+        let mut seen_ids = BTreeSet::new();
+        let candidates: Vec<_> = generated.into_iter().filter(|candidate| seen_ids.insert(candidate.incident_id)).collect();
+        let lead = candidates.first().map_or(id(0), |candidate| candidate.incident_id);
         let group = Group {
             id: GroupId::from_u128(1_000),
             cause: Cause { kind: CauseKind::Host, value: "host-1.example".into() },
             lead,
-            newest_started_at: NOW - ms(50_000),
-            interval_ms: ms(60_000),
-            quiet,
+            latest_started_at: NOW - ms(50_000),
+            interval: ms(60_000),
+            is_low_priority: quiet,
             unresolved,
             severity: None,
         };
@@ -647,25 +647,25 @@ proptest! {
         let plan = plan(&input, NOW);
         let mut settled = BTreeSet::new();
         let mut settle = |incident: IncidentId, event: i64| settled.insert((incident, event));
-        for send in &plan.sends {
-            let fresh = settle(send.incident_id, send.event_number);
-            prop_assert!(fresh, "{send:?}");
-            for event in &send.folded {
-                let fresh = settle(send.incident_id, *event);
-                prop_assert!(fresh);
+        for send in &plan.announcements {
+            let is_first = settle(send.incident_id, send.event_number);
+            prop_assert!(is_first, "{send:?}");
+            for event in &send.merged_events {
+                let is_first = settle(send.incident_id, *event);
+                prop_assert!(is_first);
             }
-            let one = input.candidates.iter().find(|one| one.incident_id == send.incident_id).unwrap();
-            if matches!(send.kind, Opened | Widened) && !send.quiet {
-                prop_assert_eq!(one.verdict, Verdict::Down);
-                prop_assert!(one.suppression.is_none());
+            let candidate = input.candidates.iter().find(|candidate| candidate.incident_id == send.incident_id).unwrap();
+            if matches!(send.kind, Opened | Widened) && !send.is_low_priority {
+                prop_assert_eq!(candidate.verdict, Verdict::Down);
+                prop_assert!(candidate.suppression.is_none());
             }
         }
-        for (incident, events) in plan.folds.iter().map(|fold| (fold.incident_id, &fold.events))
+        for (incident, events) in plan.dismissals.iter().map(|fold| (fold.incident_id, &fold.events))
             .chain(plan.joins.iter().map(|join| (join.incident_id, &join.events)))
             .chain(plan.suppressions.iter().map(|suppression| (suppression.incident_id, &suppression.events))) {
             for event in events {
-                let fresh = settle(incident, *event);
-                prop_assert!(fresh, "{incident} {event}");
+                let is_first = settle(incident, *event);
+                prop_assert!(is_first, "{incident} {event}");
             }
         }
         let text = serde_json::to_string(&input).unwrap();

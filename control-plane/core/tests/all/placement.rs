@@ -2,7 +2,7 @@
 
 use crate::units::ms;
 use hyperverge_control_core::assignment::{
-    Agent, Current, Health, Input, Monitor, Refusal, Region, VersionInput, compare_versions, plan,
+    Agent, CurrentAssignment, Health, PlannerInput, Monitor, AssignmentRejection, Region, VersionInput, compare_versions, plan,
 };
 use hyperverge_control_core::ids::{MonitorId, RegionId};
 use hyperverge_control_core::time::Timestamp;
@@ -10,7 +10,7 @@ use hyperverge_protocol::monitor::{FEATURES, Kind, Quorum};
 use std::collections::{BTreeMap, BTreeSet};
 
 const REGION: RegionId = RegionId::from_u128(1);
-const MONITORS: usize = 300;
+const MONITOR_COUNT: usize = 300;
 
 fn agent(id: &str) -> Agent {
     let kinds = Kind::ALL.into_iter().map(Kind::capability);
@@ -22,129 +22,129 @@ fn agent(id: &str) -> Agent {
         complete_through: None,
         distrusted: false,
         is_draining: false,
-        is_settled: true,
+        is_stable: true,
     }
 }
 
-fn fleet(agents: &[&str]) -> Input {
+fn assigned_fleet(agents: &[&str]) -> PlannerInput {
     let monitor = |number| Monitor {
         id: MonitorId::from_u128(number as u128),
         revision: 1,
         enabled: true,
-        interval_ms: ms(30_000),
+        interval: ms(30_000),
         regions: ["*".to_owned()].into(),
         capability: Kind::Http.capability().to_owned(),
-        needs: BTreeSet::new(),
-        at_once: false,
+        required_features: BTreeSet::new(),
+        check_immediately: false,
         quorum: Quorum::Majority,
     };
-    let mut input = Input {
-        monitors: (0..MONITORS).map(monitor).collect(),
+    let mut input = PlannerInput {
+        monitors: (0..MONITOR_COUNT).map(monitor).collect(),
         regions: vec![Region { id: REGION, name: "eu".to_owned(), is_private: false }],
         agents: agents.iter().copied().map(agent).collect(),
-        ..Input::default()
+        ..PlannerInput::default()
     };
-    settle(&mut input);
+    rebalance(&mut input);
     input
 }
 
 /// Plans and applies assignments, returning the number of monitors moved. Asserts that no slot is
 /// skipped or assigned twice.
-fn settle(input: &mut Input) -> usize {
+fn rebalance(input: &mut PlannerInput) -> usize {
     const NOW: Timestamp = Timestamp::from_millis(1_000_000);
     let planned = plan(input, NOW);
 
-    for end in &planned.ends {
-        input.current.retain(|held| held.monitor_id != end.monitor_id);
-        let next = planned.assigns.iter().find(|next| next.monitor_id == end.monitor_id);
+    for end in &planned.to_end {
+        input.current.retain(|assignment| assignment.monitor_id != end.monitor_id);
+        let next = planned.to_start.iter().find(|next| next.monitor_id == end.monitor_id);
         assert!(next.is_none_or(|next| next.first_slot == end.last_slot + 1));
     }
-    input.current.extend(planned.assigns.iter().map(|next| Current {
+    input.current.extend(planned.to_start.iter().map(|next| CurrentAssignment {
         monitor_id: next.monitor_id,
         region_id: next.region_id,
         agent_id: next.agent_id.clone(),
         revision: next.revision,
         first_slot: next.first_slot,
         slots: next.slots,
-        predecessor_through: None,
+        predecessor_complete_through: None,
     }));
 
     assert!(plan(input, NOW).is_empty(), "a second plan changes nothing");
-    planned.ends.len()
+    planned.to_end.len()
 }
 
-fn held(input: &Input, agent: &str) -> usize {
-    input.current.iter().filter(|held| held.agent_id == agent).count()
+fn assigned_count(input: &PlannerInput, agent: &str) -> usize {
+    input.current.iter().filter(|assignment| assignment.agent_id == agent).count()
 }
 
-fn refuse_all(input: &mut Input, agent: &str, current_revision: Option<i64>) {
-    input.refusals.retain(|refusal| refusal.agent_id != agent);
-    let refusal =
-        |it: &Monitor| Refusal { monitor_id: it.id, agent_id: agent.to_owned(), current_revision };
-    input.refusals.extend(input.monitors.iter().map(refusal));
-}
-
-#[test]
-fn joining_agent_gets_its_share_and_nothing_else_moves() {
-    let mut input = fleet(&["a", "b"]);
-    input.agents.push(Agent { is_settled: false, ..agent("c") });
-    assert_eq!(settle(&mut input), 0);
-    input.agents[2].is_settled = true;
-    assert_eq!(settle(&mut input), held(&input, "c"));
-    assert!((70..130).contains(&held(&input, "c")), "{}", held(&input, "c"));
+fn reject_all_monitors(input: &mut PlannerInput, agent: &str, current_revision: Option<i64>) {
+    input.rejections.retain(|rejection| rejection.agent_id != agent);
+    let to_rejection =
+        |monitor: &Monitor| AssignmentRejection { monitor_id: monitor.id, agent_id: agent.to_owned(), current_revision };
+    input.rejections.extend(input.monitors.iter().map(to_rejection));
 }
 
 #[test]
-fn refused_monitors_move_and_stay_away() {
-    let mut input = fleet(&["a", "b"]);
-    refuse_all(&mut input, "a", Some(1));
-    settle(&mut input);
-    assert_eq!(held(&input, "b"), MONITORS);
+fn adding_agent_moves_only_its_share_of_monitors() {
+    let mut input = assigned_fleet(&["a", "b"]);
+    input.agents.push(Agent { is_stable: false, ..agent("c") });
+    assert_eq!(rebalance(&mut input), 0);
+    input.agents[2].is_stable = true;
+    assert_eq!(rebalance(&mut input), assigned_count(&input, "c"));
+    assert!((70..130).contains(&assigned_count(&input, "c")), "{}", assigned_count(&input, "c"));
+}
 
-    input.agents[1].health = Health::Silent;
-    assert_eq!(settle(&mut input), 0, "an offline agent may still check");
+#[test]
+fn rejected_monitors_move_to_another_agent() {
+    let mut input = assigned_fleet(&["a", "b"]);
+    reject_all_monitors(&mut input, "a", Some(1));
+    rebalance(&mut input);
+    assert_eq!(assigned_count(&input, "b"), MONITOR_COUNT);
+
+    input.agents[1].health = Health::Offline;
+    assert_eq!(rebalance(&mut input), 0, "an offline agent may still check");
     input.agents[1].health = Health::Healthy;
-    refuse_all(&mut input, "a", None);
-    assert_eq!(settle(&mut input), 0, "a restart of the other costs no check");
+    reject_all_monitors(&mut input, "a", None);
+    assert_eq!(rebalance(&mut input), 0, "a restart of the other costs no check");
 
-    refuse_all(&mut input, "b", Some(1));
-    assert_eq!(settle(&mut input), MONITORS, "the restarted one is tried again");
-    refuse_all(&mut input, "a", Some(1));
-    assert_eq!(settle(&mut input), 0, "both refuse");
+    reject_all_monitors(&mut input, "b", Some(1));
+    assert_eq!(rebalance(&mut input), MONITOR_COUNT, "the restarted one is tried again");
+    reject_all_monitors(&mut input, "a", Some(1));
+    assert_eq!(rebalance(&mut input), 0, "both refuse");
 }
 
 #[test]
-fn draining_agent_keeps_only_what_no_other_can_check() {
-    let mut input = fleet(&["a", "b"]);
+fn draining_agent_keeps_only_monitors_without_alternative() {
+    let mut input = assigned_fleet(&["a", "b"]);
     input.agents[0].is_draining = true;
-    settle(&mut input);
-    assert_eq!(held(&input, "a"), 0);
-    refuse_all(&mut input, "b", Some(1));
-    settle(&mut input);
-    assert_eq!(held(&input, "a"), MONITORS);
+    rebalance(&mut input);
+    assert_eq!(assigned_count(&input, "a"), 0);
+    reject_all_monitors(&mut input, "b", Some(1));
+    rebalance(&mut input);
+    assert_eq!(assigned_count(&input, "a"), MONITOR_COUNT);
 }
 
 #[test]
-fn private_region_gets_only_monitors_that_name_it() {
-    let mut input = fleet(&["a"]);
+fn private_region_requires_explicit_selection() {
+    let mut input = assigned_fleet(&["a"]);
     input.regions[0].is_private = true;
     input.monitors[7].regions = ["eu".to_owned()].into();
-    settle(&mut input);
+    rebalance(&mut input);
     assert_eq!(
-        input.current.iter().map(|it| it.monitor_id).collect::<Vec<_>>(),
+        input.current.iter().map(|assignment| assignment.monitor_id).collect::<Vec<_>>(),
         [input.monitors[7].id]
     );
 }
 
 #[test]
-fn versions_show_what_only_the_new_one_fails_and_the_old_one_cannot_run() {
-    let mut input = fleet(&["a"]);
-    input.monitors[0].needs.insert(FEATURES[0].to_owned());
+fn version_comparison_reports_regressions_and_unsupported_monitors() {
+    let mut input = assigned_fleet(&["a"]);
+    input.monitors[0].required_features.insert(FEATURES[0].to_owned());
     let mut old = agent("old");
     old.capabilities.remove(FEATURES[0]);
     let agents = [("0.9.0".to_owned(), old), ("0.10.0".to_owned(), agent("new"))];
     let result = |monitor: usize, agent: &str, fails: bool| {
-        (Current { agent_id: agent.to_owned(), ..input.current[monitor].clone() }, fails)
+        (CurrentAssignment { agent_id: agent.to_owned(), ..input.current[monitor].clone() }, fails)
     };
     let results = [
         result(1, "new", true),
@@ -157,9 +157,9 @@ fn versions_show_what_only_the_new_one_fails_and_the_old_one_cannot_run() {
     let (regions, monitors) = (&input.regions[..], &input.monitors[..]);
     let groups =
         compare_versions(&VersionInput { agents: &agents, regions, monitors, results: &results });
-    let seen: BTreeMap<_, _> = (groups.iter().enumerate())
-        .map(|(place, it)| (&*it.version, (place, it.cannot_run.clone(), it.fails_alone.clone())))
+    let by_version: BTreeMap<_, _> = (groups.iter().enumerate())
+        .map(|(index, group)| (&*group.version, (index, group.unsupported_monitors.clone(), group.exclusive_failures.clone())))
         .collect();
-    assert_eq!(seen["0.10.0"], (0, [].into(), [monitors[1].id].into()));
-    assert_eq!(seen["0.9.0"], (1, [monitors[0].id].into(), [].into()));
+    assert_eq!(by_version["0.10.0"], (0, [].into(), [monitors[1].id].into()));
+    assert_eq!(by_version["0.9.0"], (1, [monitors[0].id].into(), [].into()));
 }

@@ -4,13 +4,13 @@
 use crate::units::ms;
 use hyperverge_control_core::correlation::{RegionState, RegionView};
 use hyperverge_control_core::post_mortem::{
-    Comment, DeliveryRecord, Event, Evidence, Group, Member, Record, compose,
+    Comment, DeliveryRecord, Event, Evidence, Group, Member, PostMortemData, render,
 };
 use hyperverge_control_core::time::Timestamp;
 use proptest::prelude::*;
 use pulldown_cmark::{Event as Markdown, Options, Parser, Tag};
 
-const BEGAN: Timestamp = Timestamp::from_millis(1_769_860_800_000);
+const STARTED_AT: Timestamp = Timestamp::from_millis(1_769_860_800_000);
 
 fn region(name: &str, state: RegionState, since: Timestamp, message: &str) -> RegionView {
     RegionView {
@@ -39,20 +39,20 @@ fn event(number: i64, at: Timestamp, kind: &str, scope: &str, regions: Vec<Regio
 }
 
 /// Builds an incident that uses `text` for every untrusted string.
-fn record(text: &str) -> Record {
+fn incident_with_text(text: &str) -> PostMortemData {
     use RegionState::{Down, Up};
-    let deliveries =
+    let delivery =
         |kind: &str, number: i64, state: &str, settled_at: Option<Timestamp>| DeliveryRecord {
             event_number: number,
             kind: kind.into(),
             channel: "on-call".into(),
             recipient: String::new(),
-            made_at: BEGAN + ms(25_000),
+            created_at: STARTED_AT + ms(25_000),
             state: state.into(),
             settled_at,
             error: (state == "dead").then(|| text.to_owned()),
         };
-    Record {
+    PostMortemData {
         id: "01890000-0000-7000-8000-000000000000".into(),
         subject: ("monitor".into(), text.into()),
         target: Some(text.into()),
@@ -62,68 +62,68 @@ fn record(text: &str) -> Record {
         severity: "critical".into(),
         cause: Some(text.into()),
         summary: text.into(),
-        started_at: BEGAN,
-        opened_at: BEGAN + ms(12_000),
-        resolved_at: Some(BEGAN + ms(725_000)),
+        started_at: STARTED_AT,
+        opened_at: STARTED_AT + ms(12_000),
+        resolved_at: Some(STARTED_AT + ms(725_000)),
         is_settling: false,
-        acknowledged: Some((BEGAN + ms(90_000), text.into())),
+        acknowledged: Some((STARTED_AT + ms(90_000), text.into())),
         events: vec![
-            event(1, BEGAN + ms(12_000), "opened", "local", vec![region("eu", Down, BEGAN, text)]),
+            event(1, STARTED_AT + ms(12_000), "opened", "local", vec![region("eu", Down, STARTED_AT, text)]),
             event(
                 2,
-                BEGAN + ms(20_000),
+                STARTED_AT + ms(20_000),
                 "widened",
                 "global",
-                vec![region("eu", Down, BEGAN, text), region("us", Down, BEGAN + ms(10_000), text)],
+                vec![region("eu", Down, STARTED_AT, text), region("us", Down, STARTED_AT + ms(10_000), text)],
             ),
             Event {
                 summary: text.into(),
-                ..event(3, BEGAN + ms(25_000), "paged", "global", vec![])
+                ..event(3, STARTED_AT + ms(25_000), "paged", "global", vec![])
             },
             event(
                 4,
-                BEGAN + ms(725_000),
+                STARTED_AT + ms(725_000),
                 "resolved",
                 "global",
                 vec![
-                    region("eu", Up, BEGAN + ms(700_000), ""),
-                    region("us", Up, BEGAN + ms(720_000), ""),
+                    region("eu", Up, STARTED_AT + ms(700_000), ""),
+                    region("us", Up, STARTED_AT + ms(720_000), ""),
                 ],
             ),
         ],
         evidence: Some(Evidence {
-            is_healthy_earlier: false,
+            success_predates_failure: false,
             facts: vec![("Message", [text.into(), text.into()])],
             headers: vec![(text.into(), text.into())],
             sample: Some(text.into()),
         }),
         deliveries: vec![
-            deliveries("opened", 2, "delivered", Some(BEGAN + ms(27_000))),
-            deliveries("resolved", 4, "dead", None),
+            delivery("opened", 2, "delivered", Some(STARTED_AT + ms(27_000))),
+            delivery("resolved", 4, "dead", None),
         ],
-        comments: vec![Comment { at: BEGAN + ms(100_000), author: text.into(), text: text.into() }],
+        comments: vec![Comment { at: STARTED_AT + ms(100_000), author: text.into(), text: text.into() }],
         group: Some(Group {
             summary: text.into(),
             members: vec![Member {
                 name: text.into(),
                 state: "resolved".into(),
                 scope: "global".into(),
-                started_at: BEGAN,
+                started_at: STARTED_AT,
                 resolved_at: None,
             }],
         }),
-        cut: vec!["events"],
+        truncated_sections: vec!["events"],
     }
 }
 
 /// Enables every parser extension except smart punctuation, which rewrites quotation marks.
-fn options() -> Options {
+fn parser_options() -> Options {
     Options::all().difference(Options::ENABLE_SMART_PUNCTUATION)
 }
 
 /// Returns every tag in the document except paragraphs, in order.
-fn skeleton(markdown: &str) -> Vec<String> {
-    Parser::new_ext(markdown, options())
+fn document_structure(markdown: &str) -> Vec<String> {
+    Parser::new_ext(markdown, parser_options())
         .filter_map(|event| match event {
             Markdown::Start(Tag::Paragraph) => None,
             Markdown::Start(tag) => Some(format!("{tag:?}")),
@@ -136,15 +136,15 @@ fn skeleton(markdown: &str) -> Vec<String> {
 }
 
 #[test]
-fn it_says_what_happened() {
-    let text = compose(&record("checkout"), BEGAN + ms(9_000_000));
+fn resolved_incident_renders_all_sections() {
+    let text = render(&incident_with_text("checkout"), STARTED_AT + ms(9_000_000));
     assert!(
         text.starts_with(
             "# Post-mortem: checkout\n\nThe monitor checkout (checkout) was down in every region"
         ),
         "{text}"
     );
-    for said in [
+    for expected in [
         "for 12m 5s, from 2026-01-31 12:00:00 UTC to 2026-01-31 12:12:05 UTC.",
         "It was detected after 12s, and people were first notified after 27s.",
         "checkout acknowledged it after 1m 30s.",
@@ -158,22 +158,22 @@ fn it_says_what_happened() {
         "## Action items",
         "There may be more events than are shown.",
     ] {
-        assert!(text.contains(said), "{said}\n\nis not in\n\n{text}");
+        assert!(text.contains(expected), "{expected}\n\nis not in\n\n{text}");
     }
 }
 
 #[test]
-fn open_incident_without_notification_is_explained() {
-    let record = Record {
+fn open_unnotified_incident_omits_empty_sections() {
+    let incident = PostMortemData {
         resolved_at: None,
         deliveries: Vec::new(),
         comments: Vec::new(),
         group: None,
         acknowledged: None,
-        cut: Vec::new(),
-        ..record("shop")
+        truncated_sections: Vec::new(),
+        ..incident_with_text("shop")
     };
-    let text = compose(&record, BEGAN + ms(60_000));
+    let text = render(&incident, STARTED_AT + ms(60_000));
     assert!(text.contains("since 2026-01-31 12:00:00 UTC, for 1m so far."), "{text}");
     assert!(text.contains("and nobody was notified."), "{text}");
     for absent in ["## Comments", "## Shared cause", "acknowledged it", "There may be more"] {
@@ -181,7 +181,7 @@ fn open_incident_without_notification_is_explained() {
     }
 }
 
-fn hostile() -> impl Strategy<Value = String> {
+fn markup_fragments() -> impl Strategy<Value = String> {
     let piece = prop::sample::select(vec![
         "a",
         "1. ",
@@ -225,9 +225,9 @@ fn hostile() -> impl Strategy<Value = String> {
 
 proptest! {
     #[test]
-    fn hostile_texts_change_nothing_of_the_document(text in hostile()) {
-        let plain = skeleton(&compose(&record("plain"), BEGAN));
-        let with = compose(&record(&text), BEGAN);
-        prop_assert_eq!(skeleton(&with), plain, "{}", with);
+    fn untrusted_text_does_not_change_document_structure(text in markup_fragments()) {
+        let expected = document_structure(&render(&incident_with_text("plain"), STARTED_AT));
+        let rendered = render(&incident_with_text(&text), STARTED_AT);
+        prop_assert_eq!(document_structure(&rendered), expected, "{}", rendered);
     }
 }

@@ -7,10 +7,10 @@ use hyperverge_control_core::correlation::{Scope, Verdict};
 use hyperverge_control_core::ids::SuppressionId;
 use hyperverge_control_core::notification::Labels;
 use hyperverge_control_core::notification::limits::{
-    MATCH_LABELS, ROUTE_CHANNELS, SUPPRESSION_LONGEST_MS, SUPPRESSION_MONITORS,
+    MAX_MATCH_LABELS, MAX_ROUTE_CHANNELS, MAX_SUPPRESSION_DURATION, MAX_SUPPRESSION_MONITORS,
 };
 use hyperverge_control_core::notification::route::{
-    Facts, Match, Recipients, Route, matching, recipients,
+    IncidentAttributes, RouteMatcher, Recipients, Route, matching_routes, select_recipients,
 };
 use hyperverge_control_core::notification::suppression::{
     ActiveSuppression, Matchers, Suppression, SuppressionKind, matching_suppression,
@@ -25,8 +25,8 @@ fn labels(pairs: &[(&str, &str)]) -> Labels {
     pairs.iter().map(|(name, value)| ((*name).to_owned(), (*value).to_owned())).collect()
 }
 
-fn down() -> Facts {
-    Facts {
+fn outage_facts() -> IncidentAttributes {
+    IncidentAttributes {
         subject: SubjectKind::Monitor,
         name: "checkout".into(),
         labels: labels(&[("team", "payments"), ("env", "prod")]),
@@ -36,38 +36,38 @@ fn down() -> Facts {
     }
 }
 
-fn route(json: Value) -> Route {
+fn parse_route(json: Value) -> Route {
     serde_json::from_value(json).unwrap()
 }
 
-fn takes(matches: &Value, facts: &Facts) -> bool {
-    let route = route(json!({ "name": "r", "match": matches, "channels": ["c"] }));
-    !matching(&[route], facts).is_empty()
+fn route_matches(matches: &Value, facts: &IncidentAttributes) -> bool {
+    let route = parse_route(json!({ "name": "r", "match": matches, "channels": ["c"] }));
+    !matching_routes(&[route], facts).is_empty()
 }
 
-fn fields(problems: &[FieldProblem]) -> Vec<&str> {
+fn error_fields(problems: &[FieldProblem]) -> Vec<&str> {
     problems.iter().map(|problem| problem.field.as_str()).collect()
 }
 
 #[test]
-fn what_is_degraded_or_cannot_be_judged_goes_to_the_monitors_channels() {
-    let degraded = Facts { verdict: Verdict::Degraded, severity: Severity::Warning, ..down() };
-    let no_data = Facts { verdict: Verdict::Unknown, ..degraded.clone() };
-    let unconfirmed = Facts { verdict: Verdict::Unknown, scope: Scope::Local, ..down() };
+fn degraded_and_unknown_incidents_use_monitor_channels() {
+    let degraded = IncidentAttributes { verdict: Verdict::Degraded, severity: Severity::Warning, ..outage_facts() };
+    let no_data = IncidentAttributes { verdict: Verdict::Unknown, ..degraded.clone() };
+    let unconfirmed = IncidentAttributes { verdict: Verdict::Unknown, scope: Scope::Local, ..outage_facts() };
     for facts in [&degraded, &no_data, &unconfirmed] {
-        assert!(!facts.quiet(), "{facts:?}");
-        assert!(takes(&json!({}), facts), "{facts:?}");
-        assert_eq!(recipients(&[], &[], facts), Recipients::Defaults);
+        assert!(!facts.is_low_priority(), "{facts:?}");
+        assert!(route_matches(&json!({}), facts), "{facts:?}");
+        assert_eq!(select_recipients(&[], &[], facts), Recipients::Defaults);
     }
-    assert!(!takes(&json!({"severity": ["critical"]}), &degraded));
-    assert!(takes(&json!({"scope": ["regional", "global"]}), &unconfirmed), "silence hides it");
-    assert!(Facts { scope: Scope::Local, ..degraded }.quiet());
+    assert!(!route_matches(&json!({"severity": ["critical"]}), &degraded));
+    assert!(route_matches(&json!({"scope": ["regional", "global"]}), &unconfirmed), "silence hides it");
+    assert!(IncidentAttributes { scope: Scope::Local, ..degraded }.is_low_priority());
 }
 
 #[test]
-fn a_route_takes_what_it_names() {
-    let local = Facts { scope: Scope::Local, severity: Severity::Warning, ..down() };
-    let agent = Facts {
+fn route_matches_on_labels_severity_scope_and_subject() {
+    let local = IncidentAttributes { scope: Scope::Local, severity: Severity::Warning, ..outage_facts() };
+    let agent = IncidentAttributes {
         subject: SubjectKind::Agent,
         labels: Labels::new(),
         scope: Scope::Local,
@@ -76,18 +76,18 @@ fn a_route_takes_what_it_names() {
         verdict: Verdict::Unknown,
     };
     for (matches, facts, expected) in [
-        (json!({}), &down(), true),
-        (json!({ "labels": { "team": "payments" } }), &down(), true),
-        (json!({ "labels": { "team": "*" } }), &down(), true),
-        (json!({ "labels": { "team": "pay" } }), &down(), false),
-        (json!({ "labels": { "tier": "*" } }), &down(), false),
-        (json!({ "labels": { "team": "payments", "env": "dev" } }), &down(), false),
-        (json!({ "severity": ["critical", "info"] }), &down(), true),
-        (json!({ "severity": ["warning"] }), &down(), false),
-        (json!({ "scope": ["regional"] }), &down(), false),
-        (json!({ "scope": ["regional", "global"] }), &down(), true),
-        (json!({ "subject": ["monitor"] }), &down(), true),
-        (json!({ "subject": ["agent"] }), &down(), false),
+        (json!({}), &outage_facts(), true),
+        (json!({ "labels": { "team": "payments" } }), &outage_facts(), true),
+        (json!({ "labels": { "team": "*" } }), &outage_facts(), true),
+        (json!({ "labels": { "team": "pay" } }), &outage_facts(), false),
+        (json!({ "labels": { "tier": "*" } }), &outage_facts(), false),
+        (json!({ "labels": { "team": "payments", "env": "dev" } }), &outage_facts(), false),
+        (json!({ "severity": ["critical", "info"] }), &outage_facts(), true),
+        (json!({ "severity": ["warning"] }), &outage_facts(), false),
+        (json!({ "scope": ["regional"] }), &outage_facts(), false),
+        (json!({ "scope": ["regional", "global"] }), &outage_facts(), true),
+        (json!({ "subject": ["monitor"] }), &outage_facts(), true),
+        (json!({ "subject": ["agent"] }), &outage_facts(), false),
         (json!({}), &local, false),
         (json!({ "scope": ["local"] }), &local, true),
         (json!({ "scope": ["local"], "severity": ["critical"] }), &local, false),
@@ -96,20 +96,20 @@ fn a_route_takes_what_it_names() {
         (json!({ "subject": ["agent", "region"] }), &agent, true),
         (json!({ "subject": ["agent"], "scope": ["global"] }), &agent, false),
     ] {
-        assert_eq!(takes(&matches, facts), expected, "{matches} {facts:?}");
+        assert_eq!(route_matches(&matches, facts), expected, "{matches} {facts:?}");
     }
 }
 
 #[test]
-fn a_mismatch_says_everything_that_differs() {
-    let wanted: Match = serde_json::from_value(json!({
+fn mismatches_list_every_differing_field() {
+    let criteria: RouteMatcher = serde_json::from_value(json!({
         "labels": { "team": "web", "tier": "1", "env": "prod" },
         "severity": ["info"], "scope": ["local"], "subject": ["region"],
     }))
     .unwrap();
-    let said: Vec<String> = wanted.mismatches(&down()).iter().map(ToString::to_string).collect();
+    let messages: Vec<String> = criteria.mismatches(&outage_facts()).iter().map(ToString::to_string).collect();
     assert_eq!(
-        said,
+        messages,
         [
             "its label team is `payments` and not `web`",
             "it has no label tier",
@@ -121,42 +121,42 @@ fn a_mismatch_says_everything_that_differs() {
 }
 
 #[test]
-fn notified_channels() {
-    let named = ["phone".to_owned(), "mail".to_owned()];
+fn recipients_combine_monitor_channels_and_routes() {
+    let monitor_channels = ["phone".to_owned(), "mail".to_owned()];
     let routes = [
-        route(json!({ "name": "all", "channels": ["mail", "chat"] })),
-        route(json!({ "name": "near", "match": { "scope": ["local"] }, "channels": ["log"] })),
-        route(json!({ "name": "fleet", "match": { "subject": ["agent"] }, "channels": ["ops"] })),
+        parse_route(json!({ "name": "all", "channels": ["mail", "chat"] })),
+        parse_route(json!({ "name": "near", "match": { "scope": ["local"] }, "channels": ["log"] })),
+        parse_route(json!({ "name": "fleet", "match": { "subject": ["agent"] }, "channels": ["ops"] })),
     ];
     let channels = |names: &[&str]| {
         Recipients::Channels(names.iter().map(|name| (*name).to_owned()).collect())
     };
-    let local = Facts { scope: Scope::Local, ..down() };
-    let agent = Facts { subject: SubjectKind::Agent, scope: Scope::Regional, ..down() };
+    let local = IncidentAttributes { scope: Scope::Local, ..outage_facts() };
+    let agent = IncidentAttributes { subject: SubjectKind::Agent, scope: Scope::Regional, ..outage_facts() };
 
-    assert_eq!(recipients(&named, &routes, &down()), channels(&["phone", "mail", "chat"]));
-    assert_eq!(recipients(&[], &routes, &down()), channels(&["mail", "chat"]));
-    assert_eq!(recipients(&named, &[], &down()), channels(&["phone", "mail"]));
-    assert_eq!(recipients(&[], &[], &down()), Recipients::Defaults);
-    assert_eq!(recipients(&named, &routes, &local), channels(&["log"]), "quiet: never to notify");
-    assert_eq!(recipients(&named, &routes, &agent), channels(&["ops"]));
-    let nobody = Recipients::Nobody { why: "no route names it".into() };
-    assert_eq!(recipients(&named, &routes[..1], &local), nobody);
-    assert_eq!(recipients(&named, &routes[..1], &agent), nobody, "and never to the defaults");
+    assert_eq!(select_recipients(&monitor_channels, &routes, &outage_facts()), channels(&["phone", "mail", "chat"]));
+    assert_eq!(select_recipients(&[], &routes, &outage_facts()), channels(&["mail", "chat"]));
+    assert_eq!(select_recipients(&monitor_channels, &[], &outage_facts()), channels(&["phone", "mail"]));
+    assert_eq!(select_recipients(&[], &[], &outage_facts()), Recipients::Defaults);
+    assert_eq!(select_recipients(&monitor_channels, &routes, &local), channels(&["log"]), "quiet: never to notify");
+    assert_eq!(select_recipients(&monitor_channels, &routes, &agent), channels(&["ops"]));
+    let no_recipients = Recipients::Nobody { reason: "no route names it".into() };
+    assert_eq!(select_recipients(&monitor_channels, &routes[..1], &local), no_recipients);
+    assert_eq!(select_recipients(&monitor_channels, &routes[..1], &agent), no_recipients, "and never to the defaults");
 }
 
 #[test]
-fn invalid_route_names_the_field() {
-    let many: Vec<String> = (0..=ROUTE_CHANNELS).map(|n| format!("c{n}")).collect();
-    let wide: Labels = (0..=MATCH_LABELS).map(|n| (format!("l{n}"), "x".into())).collect();
+fn invalid_route_reports_field_path() {
+    let too_many_channels: Vec<String> = (0..=MAX_ROUTE_CHANNELS).map(|n| format!("c{n}")).collect();
+    let too_many_labels: Labels = (0..=MAX_MATCH_LABELS).map(|n| (format!("l{n}"), "x".into())).collect();
     for (route, expected) in [
         (json!({ "name": "r", "channels": ["c"] }), vec![]),
         (json!({ "name": "A b", "channels": ["c"] }), vec!["name"]),
         (json!({ "name": "r", "channels": [] }), vec!["channels"]),
-        (json!({ "name": "r", "channels": many }), vec!["channels"]),
+        (json!({ "name": "r", "channels": too_many_channels }), vec!["channels"]),
         (json!({ "name": "r", "channels": ["c", "C!", "c"] }), vec!["channels[1]", "channels[2]"]),
         (
-            json!({ "name": "r", "channels": ["c"], "match": { "labels": wide } }),
+            json!({ "name": "r", "channels": ["c"], "match": { "labels": too_many_labels } }),
             vec!["match.labels"],
         ),
         (
@@ -171,7 +171,7 @@ fn invalid_route_names_the_field() {
         ),
     ] {
         let route: Route = serde_json::from_value(route).unwrap();
-        assert_eq!(fields(&route.check()), expected, "{route:?}");
+        assert_eq!(error_fields(&route.validate()), expected, "{route:?}");
     }
 
     for unknown in [
@@ -183,7 +183,7 @@ fn invalid_route_names_the_field() {
     }
 }
 
-fn matchers(json: Value) -> Matchers {
+fn parse_matchers(json: Value) -> Matchers {
     serde_json::from_value(json).unwrap()
 }
 
@@ -206,8 +206,8 @@ fn suppression(
 }
 
 #[test]
-fn matchers_suppress_what_they_name() {
-    let region = Facts { subject: SubjectKind::Region, ..down() };
+fn suppression_matches_on_monitor_names_and_labels() {
+    let region = IncidentAttributes { subject: SubjectKind::Region, ..outage_facts() };
     for (json, expected) in [
         (json!({}), false),
         (json!({ "monitors": ["checkout"] }), true),
@@ -220,22 +220,22 @@ fn matchers_suppress_what_they_name() {
         (json!({ "labels": { "team": "web" }, "monitors": ["checkout"] }), false),
         (json!({ "labels": { "team": "payments" }, "monitors": ["search"] }), false),
     ] {
-        assert_eq!(matchers(json.clone()).take(&down()), expected, "{json}");
+        assert_eq!(parse_matchers(json.clone()).matches_incident(&outage_facts()), expected, "{json}");
     }
-    assert!(!matchers(json!({ "monitors": ["*"] })).take(&region), "it is no monitor");
+    assert!(!parse_matchers(json!({ "monitors": ["*"] })).matches_incident(&region), "it is no monitor");
 }
 
 #[test]
-fn suppression_that_ends_last_is_chosen() {
-    let every = || matchers(json!({ "monitors": ["*"] }));
+fn latest_ending_suppression_is_chosen() {
+    let match_all = || parse_matchers(json!({ "monitors": ["*"] }));
     let suppressions = [
-        suppression(SuppressionKind::Silence, 1, every(), (0, 50)),
-        suppression(SuppressionKind::Silence, 2, every(), (20, 30)),
-        suppression(SuppressionKind::Maintenance, 3, every(), (10, 40)),
-        suppression(SuppressionKind::Maintenance, 4, every(), (60, 70)),
+        suppression(SuppressionKind::Silence, 1, match_all(), (0, 50)),
+        suppression(SuppressionKind::Silence, 2, match_all(), (20, 30)),
+        suppression(SuppressionKind::Maintenance, 3, match_all(), (10, 40)),
+        suppression(SuppressionKind::Maintenance, 4, match_all(), (60, 70)),
     ];
-    let at = |now| matching_suppression(&suppressions, &down(), now);
-    let suppression = |until, kind, id, name: &str| {
+    let active_at = |now| matching_suppression(&suppressions, &outage_facts(), now);
+    let expected = |until, kind, id, name: &str| {
         Some(ActiveSuppression {
             until,
             kind,
@@ -244,33 +244,33 @@ fn suppression_that_ends_last_is_chosen() {
         })
     };
 
-    assert_eq!(at(ts(-1)), None);
-    assert_eq!(at(ts(0)), suppression(ts(50), SuppressionKind::Silence, 1, "silence 1"));
-    assert_eq!(at(ts(49)), suppression(ts(50), SuppressionKind::Silence, 1, "silence 1"));
-    assert_eq!(at(ts(50)), None, "the end is the first moment without it");
-    assert_eq!(at(ts(60)), suppression(ts(70), SuppressionKind::Maintenance, 4, "maintenance 4"));
-    assert_eq!(matching_suppression(&suppressions[1..], &down(), ts(25)).unwrap().until, ts(40));
+    assert_eq!(active_at(ts(-1)), None);
+    assert_eq!(active_at(ts(0)), expected(ts(50), SuppressionKind::Silence, 1, "silence 1"));
+    assert_eq!(active_at(ts(49)), expected(ts(50), SuppressionKind::Silence, 1, "silence 1"));
+    assert_eq!(active_at(ts(50)), None, "the end is the first moment without it");
+    assert_eq!(active_at(ts(60)), expected(ts(70), SuppressionKind::Maintenance, 4, "maintenance 4"));
+    assert_eq!(matching_suppression(&suppressions[1..], &outage_facts(), ts(25)).unwrap().until, ts(40));
 }
 
 #[test]
-fn invalid_suppression_names_the_field() {
+fn invalid_suppression_reports_field_path() {
     let now = 1_000;
-    let good = matchers(json!({ "monitors": ["a"] }));
-    let many: Vec<String> = (0..=SUPPRESSION_MONITORS).map(|n| format!("m{n}")).collect();
+    let valid = parse_matchers(json!({ "monitors": ["a"] }));
+    let too_many_monitors: Vec<String> = (0..=MAX_SUPPRESSION_MONITORS).map(|n| format!("m{n}")).collect();
     for (matchers, starts_at, ends_at, expected) in [
-        (good.clone(), 0, 2_000, vec![]),
-        (matchers(json!({})), 0, 2_000, vec!["matchers"]),
-        (matchers(json!({ "monitors": ["A"] })), 0, 2_000, vec!["matchers.monitors[0]"]),
-        (matchers(json!({ "monitors": ["a", "a"] })), 0, 2_000, vec!["matchers.monitors[1]"]),
-        (matchers(json!({ "monitors": many })), 0, 2_000, vec!["matchers.monitors"]),
-        (matchers(json!({ "labels": { "": "x" } })), 0, 2_000, vec!["matchers.labels."]),
-        (good.clone(), 2_000, 2_000, vec!["ends_at"]),
-        (good.clone(), 0, 1_000, vec!["ends_at"]),
-        (good.clone(), 0, SUPPRESSION_LONGEST_MS.as_millis() + 1, vec!["ends_at"]),
+        (valid.clone(), 0, 2_000, vec![]),
+        (parse_matchers(json!({})), 0, 2_000, vec!["matchers"]),
+        (parse_matchers(json!({ "monitors": ["A"] })), 0, 2_000, vec!["matchers.monitors[0]"]),
+        (parse_matchers(json!({ "monitors": ["a", "a"] })), 0, 2_000, vec!["matchers.monitors[1]"]),
+        (parse_matchers(json!({ "monitors": too_many_monitors })), 0, 2_000, vec!["matchers.monitors"]),
+        (parse_matchers(json!({ "labels": { "": "x" } })), 0, 2_000, vec!["matchers.labels."]),
+        (valid.clone(), 2_000, 2_000, vec!["ends_at"]),
+        (valid.clone(), 0, 1_000, vec!["ends_at"]),
+        (valid.clone(), 0, MAX_SUPPRESSION_DURATION.as_millis() + 1, vec!["ends_at"]),
     ] {
         for kind in [SuppressionKind::Silence, SuppressionKind::Maintenance] {
-            let one = suppression(kind, 1, matchers.clone(), (starts_at, ends_at));
-            assert_eq!(fields(&one.check(ts(now))), expected, "{one:?}");
+            let candidate = suppression(kind, 1, matchers.clone(), (starts_at, ends_at));
+            assert_eq!(error_fields(&candidate.validate(ts(now))), expected, "{candidate:?}");
         }
     }
 
@@ -278,37 +278,37 @@ fn invalid_suppression_names_the_field() {
         for (kind, field) in
             [(SuppressionKind::Silence, "comment"), (SuppressionKind::Maintenance, "name")]
         {
-            let one = suppression(kind, 1, good.clone(), (0, 2_000));
-            let one = Suppression { text: text.into(), ..one };
-            assert_eq!(fields(&one.check(ts(now))), [field], "{text:?}");
+            let base = suppression(kind, 1, valid.clone(), (0, 2_000));
+            let candidate = Suppression { text: text.into(), ..base };
+            assert_eq!(error_fields(&candidate.validate(ts(now))), [field], "{text:?}");
         }
     }
 }
 
-fn a_label_set() -> impl Strategy<Value = Labels> {
+fn arb_labels() -> impl Strategy<Value = Labels> {
     prop::collection::btree_map("[ab]", "[xy*]", 0..3)
 }
 
-fn some_of<T: Clone + std::fmt::Debug + 'static>(
-    all: &'static [T],
+fn arb_subset<T: Clone + std::fmt::Debug + 'static>(
+    items: &'static [T],
 ) -> impl Strategy<Value = Vec<T>> {
-    prop::sample::subsequence(all, 0..=all.len())
+    prop::sample::subsequence(items, 0..=items.len())
 }
 
 const SEVERITIES: [Severity; 3] = [Severity::Info, Severity::Warning, Severity::Critical];
 const SCOPES: [Scope; 3] = [Scope::Local, Scope::Regional, Scope::Global];
 const SUBJECTS: [SubjectKind; 3] = [SubjectKind::Monitor, SubjectKind::Agent, SubjectKind::Region];
 
-fn some_facts() -> impl Strategy<Value = Facts> {
+fn arb_facts() -> impl Strategy<Value = IncidentAttributes> {
     let parts = (
         prop::sample::select(&SUBJECTS[..]),
         "[mn]",
-        a_label_set(),
+        arb_labels(),
         prop::sample::select(&SEVERITIES[..]),
         prop::sample::select(&[Verdict::Down, Verdict::Degraded][..]),
         prop::sample::select(&SCOPES[..]),
     );
-    parts.prop_map(|(subject, name, labels, severity, verdict, scope)| Facts {
+    parts.prop_map(|(subject, name, labels, severity, verdict, scope)| IncidentAttributes {
         subject,
         name,
         labels,
@@ -318,76 +318,76 @@ fn some_facts() -> impl Strategy<Value = Facts> {
     })
 }
 
-fn some_route() -> impl Strategy<Value = Route> {
+fn arb_route() -> impl Strategy<Value = Route> {
     let parts = (
-        a_label_set(),
-        some_of(&SEVERITIES),
-        some_of(&SCOPES),
-        some_of(&SUBJECTS),
+        arb_labels(),
+        arb_subset(&SEVERITIES),
+        arb_subset(&SCOPES),
+        arb_subset(&SUBJECTS),
         prop::collection::vec("[cde]", 1..3),
     );
     parts.prop_map(|(labels, severity, scope, subject, channels)| Route {
         name: "r".into(),
-        matches: Match { labels, severity, scope, subject },
+        matcher: RouteMatcher { labels, severity, scope, subject },
         channels,
         escalate: Vec::new(),
         hours: Vec::new(),
     })
 }
 
-fn some_matchers() -> impl Strategy<Value = Matchers> {
-    (a_label_set(), prop::collection::vec("[mn*]", 0..3))
+fn arb_matchers() -> impl Strategy<Value = Matchers> {
+    (arb_labels(), prop::collection::vec("[mn*]", 0..3))
         .prop_map(|(labels, monitors)| Matchers { labels, monitors })
 }
 
 proptest! {
     #[test]
-    fn only_named_channels_are_notified_once_each(
+    fn recipients_are_unique_and_explicitly_configured(
         notify in prop::collection::vec("[cf]", 0..3),
-        routes in prop::collection::vec(some_route(), 0..4),
-        facts in some_facts(),
+        routes in prop::collection::vec(arb_route(), 0..4),
+        facts in arb_facts(),
     ) {
-        match recipients(&notify, &routes, &facts) {
+        match select_recipients(&notify, &routes, &facts) {
             Recipients::Channels(names) => {
                 let mut unique = names.clone();
                 unique.sort();
                 unique.dedup();
                 prop_assert_eq!(unique.len(), names.len());
                 for name in &names {
-                    let routed = matching(&routes, &facts)
+                    let routed = matching_routes(&routes, &facts)
                         .iter()
                         .any(|route| route.channels.contains(name));
-                    prop_assert!(routed || (!facts.quiet() && notify.contains(name)));
+                    prop_assert!(routed || (!facts.is_low_priority() && notify.contains(name)));
                 }
             }
-            Recipients::Defaults => prop_assert!(!facts.quiet() && notify.is_empty()),
-            Recipients::Nobody { .. } => prop_assert!(facts.quiet()),
+            Recipients::Defaults => prop_assert!(!facts.is_low_priority() && notify.is_empty()),
+            Recipients::Nobody { .. } => prop_assert!(facts.is_low_priority()),
         }
     }
 
     #[test]
-    fn a_quiet_incident_goes_only_where_its_scope_or_subject_is_named(
-        routes in prop::collection::vec(some_route(), 0..6),
-        facts in some_facts(),
+    fn low_priority_incident_requires_explicit_route_match(
+        routes in prop::collection::vec(arb_route(), 0..6),
+        facts in arb_facts(),
     ) {
-        for route in matching(&routes, &facts) {
-            let named = route.matches.scope.contains(&facts.scope)
-                || route.matches.subject.contains(&facts.subject);
-            prop_assert!(!facts.quiet() || named, "{route:?}");
+        for route in matching_routes(&routes, &facts) {
+            let is_explicit = route.matcher.scope.contains(&facts.scope)
+                || route.matcher.subject.contains(&facts.subject);
+            prop_assert!(!facts.is_low_priority() || is_explicit, "{route:?}");
         }
     }
 
     #[test]
-    fn another_route_only_ever_adds(
+    fn adding_route_never_removes_recipients(
         notify in prop::collection::vec("[cf]", 0..3),
-        routes in prop::collection::vec(some_route(), 0..4),
-        more in some_route(),
-        facts in some_facts(),
+        routes in prop::collection::vec(arb_route(), 0..4),
+        extra_route in arb_route(),
+        facts in arb_facts(),
     ) {
-        let before = recipients(&notify, &routes, &facts);
-        let mut all = routes;
-        all.push(more);
-        let after = recipients(&notify, &all, &facts);
+        let before = select_recipients(&notify, &routes, &facts);
+        let mut extended = routes;
+        extended.push(extra_route);
+        let after = select_recipients(&notify, &extended, &facts);
         if let Recipients::Channels(before) = before {
             let Recipients::Channels(after) = after else { panic!("{after:?}") };
             prop_assert!(after.starts_with(&before));
@@ -396,22 +396,22 @@ proptest! {
 
     #[test]
     fn matching_suppression_is_active_and_ends_last(
-        drawn in prop::collection::vec((any::<bool>(), some_matchers(), 0i64..20, 0i64..20), 0..8),
-        facts in some_facts(),
+        generated in prop::collection::vec((any::<bool>(), arb_matchers(), 0i64..20, 0i64..20), 0..8),
+        facts in arb_facts(),
         now in 0i64..20,
     ) {
         let suppressions: Vec<Suppression> = (1u128..)
-            .zip(drawn)
+            .zip(generated)
             .map(|(id, (is_silence, matchers, from, to))| {
                 let kind = if is_silence { SuppressionKind::Silence } else { SuppressionKind::Maintenance };
                 suppression(kind, id, matchers, (from, to))
             })
             .collect();
         let suppression = matching_suppression(&suppressions, &facts, ts(now));
-        let ends = suppressions.iter().map(|one| (one.starts_at, one.ends_at, &one.matchers))
-            .filter(|(from, to, matchers)| *from <= ts(now) && ts(now) < *to && matchers.take(&facts))
+        let end_times = suppressions.iter().map(|candidate| (candidate.starts_at, candidate.ends_at, &candidate.matchers))
+            .filter(|(from, to, matchers)| *from <= ts(now) && ts(now) < *to && matchers.matches_incident(&facts))
             .map(|(_, to, _)| to);
-        prop_assert_eq!(suppression.as_ref().map(|suppression| suppression.until), ends.max());
+        prop_assert_eq!(suppression.as_ref().map(|suppression| suppression.until), end_times.max());
         let mut reversed = suppressions.clone();
         reversed.reverse();
         prop_assert_eq!(

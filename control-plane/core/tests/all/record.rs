@@ -7,12 +7,12 @@ use hyperverge_control_core::assignment::Slots;
 use hyperverge_control_core::correlation::Verdict::{Degraded, Down, Unknown, Up};
 use hyperverge_control_core::correlation::{CheckReport, SlotReport};
 use hyperverge_control_core::history::{
-    Arrival, CountedSuccesses, DistrustPeriod, History, PastAssignment, Place, RegionAbility,
-    Revision, Revocation, Through,
+    ReceivedReport, CountedSuccesses, DistrustPeriod, History, PastAssignment, RegionHistory, RegionAbility,
+    Revision, Revocation, BatchWatermark,
 };
 use hyperverge_control_core::ids::{IncidentId, RegionId};
 use hyperverge_control_core::record::{
-    Cause, KnownIncident, Mark, Record, Repair, Window, earlier_ends, record, repairs, rewrite,
+    RecomputeCause, ExistingIncident, RecomputeRequest, VerdictHistory, IncidentRepair, Window, end_time_repairs, compute_history, plan_repairs, plan_rewrite,
 };
 use hyperverge_control_core::uptime::{TimeSpent, Timeline, VerdictChange};
 use hyperverge_protocol::monitor::MonitorSpec;
@@ -22,10 +22,10 @@ use serde_json::{Value, json};
 
 const SECOND: i64 = 1_000;
 
-fn revision(number: i64, second: i64, more: &Value) -> Revision {
+fn revision(number: i64, second: i64, overrides: &Value) -> Revision {
     let mut spec = json!({ "name": "shop", "target": "https://example.com/", "interval": "1s",
         "timeout": "1s", "policy": { "stale_after": "10s" } });
-    spec.as_object_mut().unwrap().extend(more.as_object().unwrap().clone());
+    spec.as_object_mut().unwrap().extend(overrides.as_object().unwrap().clone());
     let spec = MonitorSpec::from_json(spec.to_string().as_bytes()).unwrap();
     Revision { number, spec, created_at: ts(second * SECOND), deleted: false }
 }
@@ -34,15 +34,15 @@ fn revision(number: i64, second: i64, more: &Value) -> Revision {
 ///
 /// A pattern has one character per second: `.` for a success, `x` for a failure, `s` for a slow
 /// check, `p` for a check forbidden by the host and a space for no check.
-fn history(regions: &[&str], edits: &[(i64, Value)]) -> History {
+fn build_history(regions: &[&str], edits: &[(i64, Value)]) -> History {
     let mut history = History { revisions: vec![revision(1, 0, &json!({}))], ..History::default() };
-    let edited = edits.iter().zip(2..).map(|((at, more), number)| revision(number, *at, more));
+    let edited = edits.iter().zip(2..).map(|((at, overrides), number)| revision(number, *at, overrides));
     history.revisions.extend(edited);
 
-    for (text, rank) in regions.iter().zip(0u128..) {
-        let region_id = RegionId::from_u128(rank);
-        let (name, agent_id) = (format!("r{rank}"), format!("agent-{rank}"));
-        history.regions.push(Place {
+    for (pattern, index) in regions.iter().zip(0u128..) {
+        let region_id = RegionId::from_u128(index);
+        let (name, agent_id) = (format!("r{index}"), format!("agent-{index}"));
+        history.regions.push(RegionHistory {
             id: region_id,
             name,
             first_agent_at: Some(ts(0)),
@@ -60,7 +60,7 @@ fn history(regions: &[&str], edits: &[(i64, Value)]) -> History {
             ended_at: None,
             predecessor_through: None,
         });
-        let has_refused = text.contains('p');
+        let has_refused = pattern.contains('p');
         history.abilities.push(RegionAbility {
             region_id,
             revision: 1,
@@ -68,8 +68,8 @@ fn history(regions: &[&str], edits: &[(i64, Value)]) -> History {
             has_refused,
         });
 
-        for (letter, slot) in text.chars().zip(0..).filter(|(letter, _)| *letter != ' ') {
-            let (outcome, reason) = match letter {
+        for (symbol, slot) in pattern.chars().zip(0..).filter(|(symbol, _)| *symbol != ' ') {
+            let (outcome, reason) = match symbol {
                 '.' => (Outcome::Ok, None),
                 's' => (Outcome::Degraded, Some("latency".to_owned())),
                 'p' => (Outcome::Policy, Some("policy_address".to_owned())),
@@ -85,32 +85,32 @@ fn history(regions: &[&str], edits: &[(i64, Value)]) -> History {
                 message,
                 failure: None,
             };
-            let in_force = history.revisions.iter().rfind(|one| one.created_at <= ts(started_at));
-            history.arrivals.push(Arrival {
+            let active_revision = history.revisions.iter().rfind(|revision| revision.created_at <= ts(started_at));
+            history.arrivals.push(ReceivedReport {
                 received_at: ts(0),
                 region_id,
-                revision: in_force.unwrap().number,
-                step: SlotReport::Check(check),
-                through: Through::Unsaid,
+                revision: active_revision.unwrap().number,
+                report: SlotReport::Check(check),
+                watermark: BatchWatermark::Absent,
             });
         }
     }
     history
 }
 
-fn window(seconds: usize) -> Window {
+fn full_window(seconds: usize) -> Window {
     let end = seconds as i64 * SECOND;
-    Window { range: ts(0)..ts(end), read: ts(0)..ts(end), complete_through: ts(end) }
+    Window { range: ts(0)..ts(end), read_range: ts(0)..ts(end), complete_through: ts(end) }
 }
 
-fn whole(history: History, seconds: usize) -> Record {
-    record(history, &[], &window(seconds))
+fn compute_full(history: History, seconds: usize) -> VerdictHistory {
+    compute_history(history, &[], &full_window(seconds))
 }
 
 /// Formats the verdict for each second with the same symbols as the check patterns, using `?` for
 /// unknown.
-fn letters(changes: &[VerdictChange], seconds: usize) -> String {
-    let letter = |second: usize| match hyperverge_control_core::record::verdict_at(
+fn format_verdicts(changes: &[VerdictChange], seconds: usize) -> String {
+    let symbol_at = |second: usize| match hyperverge_control_core::record::verdict_at(
         changes,
         ts(second as i64 * SECOND),
     ) {
@@ -120,16 +120,16 @@ fn letters(changes: &[VerdictChange], seconds: usize) -> String {
         Some(Unknown) => '?',
         None => ' ',
     };
-    (0..seconds).map(letter).collect()
+    (0..seconds).map(symbol_at).collect()
 }
 
-fn verdicts(regions: &[&str], edits: &[(i64, Value)]) -> String {
+fn verdict_pattern(regions: &[&str], edits: &[(i64, Value)]) -> String {
     let seconds = regions[0].len();
-    letters(&whole(history(regions, edits), seconds).changes, seconds)
+    format_verdicts(&compute_full(build_history(regions, edits), seconds).changes, seconds)
 }
 
 #[test]
-fn verdicts_begin_with_the_check_that_completes_the_quorum() {
+fn verdict_starts_at_check_that_completes_quorum() {
     for (regions, expected) in [
         (&["..x..xxxx.x..."][..], ".....xxxxxx..."),
         (&["..xxxx....", "...xxxx...", "....xxxx.."], "...xxxx..."),
@@ -143,66 +143,66 @@ fn verdicts_begin_with_the_check_that_completes_the_quorum() {
         (&["..xxxx..", "pppppppp"], "..xxxx.."),
         (&["..xxxx..", "..pppppp"], "..????.."),
     ] {
-        assert_eq!(verdicts(regions, &[]), expected, "{regions:?}");
+        assert_eq!(verdict_pattern(regions, &[]), expected, "{regions:?}");
     }
 }
 
 #[test]
-fn edits_leave_an_outage_and_the_past_as_they_are() {
-    let edit = |more| [(5, more)];
-    assert_eq!(verdicts(&["..xxx  xxx.."], &edit(json!({ "name": "store" }))), "..xxxxxxxx..");
-    let all = ["..xxxxxxxx..", "..xxxxxxxx..", "..xxx       "];
-    assert_eq!(verdicts(&all, &edit(json!({ "regions": ["r0", "r1"] }))), "..xxxxxxxx..");
-    let any = json!({ "policy": { "quorum": "any", "stale_after": "10s" } });
-    assert_eq!(verdicts(&["..xxxxxx..", ".........."], &edit(any)), ".....xxx..");
-    let too_many = json!({ "policy": { "quorum": 3, "stale_after": "10s" } });
-    assert_eq!(verdicts(&["..xxxxxx..", "..xxxxxx.."], &edit(too_many)), "..xxx?????");
+fn edits_preserve_ongoing_outage_and_earlier_history() {
+    let edit = |overrides| [(5, overrides)];
+    assert_eq!(verdict_pattern(&["..xxx  xxx.."], &edit(json!({ "name": "store" }))), "..xxxxxxxx..");
+    let regions = ["..xxxxxxxx..", "..xxxxxxxx..", "..xxx       "];
+    assert_eq!(verdict_pattern(&regions, &edit(json!({ "regions": ["r0", "r1"] }))), "..xxxxxxxx..");
+    let quorum_any = json!({ "policy": { "quorum": "any", "stale_after": "10s" } });
+    assert_eq!(verdict_pattern(&["..xxxxxx..", ".........."], &edit(quorum_any)), ".....xxx..");
+    let unreachable_quorum = json!({ "policy": { "quorum": 3, "stale_after": "10s" } });
+    assert_eq!(verdict_pattern(&["..xxxxxx..", "..xxxxxx.."], &edit(unreachable_quorum)), "..xxx?????");
 }
 
 #[test]
-fn pause_ends_an_outage_and_counts_as_no_time() {
+fn pause_ends_outage_and_has_no_verdict() {
     let edits = [(4, json!({ "enabled": false })), (7, json!({}))];
-    let record = whole(history(&["..xxx   .."], &edits), 10);
-    assert_eq!(letters(&record.changes, 10), "..xx    ..");
-    assert_eq!(record.outages[0].ended_at, Some(ts(4 * SECOND)));
+    let computed = compute_full(build_history(&["..xxx   .."], &edits), 10);
+    assert_eq!(format_verdicts(&computed.changes, 10), "..xx    ..");
+    assert_eq!(computed.outages[0].ended_at, Some(ts(4 * SECOND)));
 }
 
 #[test]
-fn outage_goes_on_while_data_is_missing() {
-    let record = whole(history(&["..xxx            xx..."], &[]), 22);
-    let spans: Vec<_> = record.outages.iter().map(|it| (it.started_at, it.ended_at)).collect();
+fn outage_continues_through_missing_data() {
+    let computed = compute_full(build_history(&["..xxx            xx..."], &[]), 22);
+    let spans: Vec<_> = computed.outages.iter().map(|outage| (outage.started_at, outage.ended_at)).collect();
     assert_eq!(spans, [(ts(2 * SECOND), Some(ts(19 * SECOND)))]);
 }
 
 #[test]
-fn revoked_and_distrusted_regions_count_as_they_did_then() {
+fn revocation_and_distrust_apply_only_during_their_periods() {
     let regions = ["....xxxxxxxxxxxx....", "..                  "];
-    let mut revoked = history(&regions, &[]);
+    let mut revoked = build_history(&regions, &[]);
     let region_id = RegionId::from_u128(1);
     revoked.revocations.push(Revocation { region_id, from: ts(8 * SECOND), until: None });
-    assert_eq!(letters(&whole(revoked, 20).changes, 20), "....????xxxxxxxx....");
+    assert_eq!(format_verdicts(&compute_full(revoked, 20).changes, 20), "....????xxxxxxxx....");
 
-    let mut distrusted = history(&["..xxxxxx.."], &[]);
+    let mut distrusted = build_history(&["..xxxxxx.."], &[]);
     let (agent_id, until) = ("agent-0".to_owned(), Some(9 * SECOND));
     distrusted.distrust_periods.push(DistrustPeriod {
         agent_id,
         from: ts(4 * SECOND),
         until: until.map(ts),
     });
-    assert_eq!(letters(&whole(distrusted, 10).changes, 10), "..xx?????.");
+    assert_eq!(format_verdicts(&compute_full(distrusted, 10).changes, 10), "..xx?????.");
 }
 
 #[test]
-fn results_that_a_revoked_agent_could_not_send_leave_no_gap() {
-    let mut history = history(&["..xxxxxxxxxxxxxx....", "..xxx               "], &[]);
+fn unsent_results_of_revoked_agent_leave_no_gap() {
+    let mut history = build_history(&["..xxxxxxxxxxxxxx....", "..xxx               "], &[]);
     let region_id = RegionId::from_u128(1);
     history.revocations.push(Revocation { region_id, from: ts(7 * SECOND), until: None });
-    assert_eq!(letters(&whole(history, 20).changes, 20), "..xxxxxxxxxxxxxx....");
+    assert_eq!(format_verdicts(&compute_full(history, 20).changes, 20), "..xxxxxxxxxxxxxx....");
 }
 
 #[test]
-fn counted_successes_end_an_outage() {
-    let mut history = history(&["..xxx               "], &[]);
+fn aggregated_successes_end_outage() {
+    let mut history = build_history(&["..xxx               "], &[]);
     let region_id = RegionId::from_u128(0);
     history.successes.push(CountedSuccesses {
         region_id,
@@ -210,15 +210,15 @@ fn counted_successes_end_an_outage() {
         first_slot: 5,
         last_slot: 19,
     });
-    assert_eq!(letters(&whole(history, 20).changes, 20), "..xxx...............");
+    assert_eq!(format_verdicts(&compute_full(history, 20).changes, 20), "..xxx...............");
 }
 
 #[test]
-fn second_outage_of_an_absence_gets_its_own_incident() {
-    let record = whole(history(&["..xxxx....xxx......."], &[]), 20);
+fn second_outage_while_offline_gets_separate_incident() {
+    let computed = compute_full(build_history(&["..xxxx....xxx......."], &[]), 20);
     let id = IncidentId::from_u128(7);
     let (ended_at, last_down_at) = (Some(18 * SECOND), Some(3 * SECOND));
-    let live = [KnownIncident {
+    let incidents = [ExistingIncident {
         id,
         started_at: ts(2 * SECOND),
         ended_at: ended_at.map(ts),
@@ -228,25 +228,25 @@ fn second_outage_of_an_absence_gets_its_own_incident() {
         is_rate: false,
         is_local: false,
     }];
-    let span = |end: i64| Repair::Span {
+    let span = |end: i64| IncidentRepair::UpdateSpan {
         incident_id: id,
         started_at: Some(ts(2 * SECOND)),
         recovered_at: Some(ts(end * SECOND)),
     };
 
-    let late = repairs(&record.outages, &live, &window(20), Cause::Late);
-    assert_eq!(late, [span(6), Repair::Missing(&record.outages[1])]);
-    assert_eq!(repairs(&record.outages, &live, &window(20), Cause::Change), late);
-    assert_eq!(repairs(&record.outages, &[], &window(20), Cause::Upgrade), []);
+    let late_repairs = plan_repairs(&computed.outages, &incidents, &full_window(20), RecomputeCause::LateResults);
+    assert_eq!(late_repairs, [span(6), IncidentRepair::CreateMissing(&computed.outages[1])]);
+    assert_eq!(plan_repairs(&computed.outages, &incidents, &full_window(20), RecomputeCause::StateChange), late_repairs);
+    assert_eq!(plan_repairs(&computed.outages, &[], &full_window(20), RecomputeCause::Upgrade), []);
 
-    let lagging = whole(history(&["..xxxx....xx"], &[]), 12).outages;
-    assert_eq!(repairs(&lagging, &live, &window(12), Cause::Late), [span(6)]);
+    let partial_outages = compute_full(build_history(&["..xxxx....xx"], &[]), 12).outages;
+    assert_eq!(plan_repairs(&partial_outages, &incidents, &full_window(12), RecomputeCause::LateResults), [span(6)]);
 }
 
 #[test]
-fn open_incident_splits_at_a_recovery_that_the_live_verdict_missed() {
+fn open_incident_is_split_at_missed_recovery() {
     let (id, started_at, last_down_at) = (IncidentId::from_u128(7), 2 * SECOND, Some(17 * SECOND));
-    let open = KnownIncident {
+    let open = ExistingIncident {
         id,
         started_at: ts(started_at),
         ended_at: None,
@@ -257,34 +257,34 @@ fn open_incident_splits_at_a_recovery_that_the_live_verdict_missed() {
         is_local: false,
     };
     let span =
-        Repair::Span { incident_id: id, started_at: Some(ts(started_at)), recovered_at: None };
-    let outages = whole(history(&["..xxx....xxx....xxxx"], &[]), 20).outages;
-    let split = Repair::Split {
+        IncidentRepair::UpdateSpan { incident_id: id, started_at: Some(ts(started_at)), recovered_at: None };
+    let outages = compute_full(build_history(&["..xxx....xxx....xxxx"], &[]), 20).outages;
+    let split = IncidentRepair::Split {
         recovered_at: ts(5 * SECOND),
         end: outages[0].end.unwrap(),
         next: &outages[2],
     };
-    let repaired = repairs(&outages, std::slice::from_ref(&open), &window(20), Cause::Late);
-    assert_eq!(repaired, [span.clone(), split, Repair::Missing(&outages[1])]);
+    let repaired = plan_repairs(&outages, std::slice::from_ref(&open), &full_window(20), RecomputeCause::LateResults);
+    assert_eq!(repaired, [span.clone(), split, IncidentRepair::CreateMissing(&outages[1])]);
 
     let unchanged = [span];
-    let flapping = KnownIncident { flaps: true, ..open };
-    assert_eq!(repairs(&outages, &[flapping], &window(20), Cause::Late), unchanged);
+    let flapping = ExistingIncident { flaps: true, ..open };
+    assert_eq!(plan_repairs(&outages, &[flapping], &full_window(20), RecomputeCause::LateResults), unchanged);
 
     // The incident isn't split if the recovery is too short or one region keeps failing.
-    let (twice, always) = ("..xxx......xxxxxxxxx", "..xxxxxxxxxxxxxxxxxx");
-    for regions in [&["..xxx..xxxxxxxxxxxxx"][..], &[twice, twice, always]] {
-        let outages = whole(history(regions, &[]), 20).outages;
+    let (fails_twice, keeps_failing) = ("..xxx......xxxxxxxxx", "..xxxxxxxxxxxxxxxxxx");
+    for regions in [&["..xxx..xxxxxxxxxxxxx"][..], &[fails_twice, fails_twice, keeps_failing]] {
+        let outages = compute_full(build_history(regions, &[]), 20).outages;
         assert_eq!(outages.len(), 2);
-        let repaired = repairs(&outages, std::slice::from_ref(&open), &window(20), Cause::Late);
+        let repaired = plan_repairs(&outages, std::slice::from_ref(&open), &full_window(20), RecomputeCause::LateResults);
         assert_eq!(repaired, unchanged, "{regions:?}");
     }
 }
 
 #[test]
-fn incident_belongs_to_the_outage_in_which_people_were_notified() {
+fn incident_is_matched_to_notified_outage() {
     let id = IncidentId::from_u128(7);
-    let waited = KnownIncident {
+    let delayed_incident = ExistingIncident {
         id,
         started_at: ts(2 * SECOND),
         ended_at: Some(ts(18 * SECOND)),
@@ -294,31 +294,31 @@ fn incident_belongs_to_the_outage_in_which_people_were_notified() {
         is_rate: false,
         is_local: false,
     };
-    let outages = whole(history(&["..xxxx....xxx......."], &[]), 20).outages;
+    let outages = compute_full(build_history(&["..xxxx....xxx......."], &[]), 20).outages;
     let (started_at, recovered_at) = (Some(10 * SECOND), Some(13 * SECOND));
     assert_eq!(
-        repairs(&outages, &[waited], &window(20), Cause::Late),
+        plan_repairs(&outages, &[delayed_incident], &full_window(20), RecomputeCause::LateResults),
         [
-            Repair::Span {
+            IncidentRepair::UpdateSpan {
                 incident_id: id,
                 started_at: started_at.map(ts),
                 recovered_at: recovered_at.map(ts)
             },
-            Repair::Missing(&outages[0])
+            IncidentRepair::CreateMissing(&outages[0])
         ]
     );
 }
 
 #[test]
-fn overlap_of_scattered_failures_is_no_news() {
-    let outages = whole(history(&["..xx......xxx......."], &[]), 20).outages;
-    assert_eq!(outages.iter().map(|outage| outage.is_news()).collect::<Vec<_>>(), [false, true]);
+fn brief_failure_overlap_is_not_notifiable() {
+    let outages = compute_full(build_history(&["..xx......xxx......."], &[]), 20).outages;
+    assert_eq!(outages.iter().map(|outage| outage.is_notifiable()).collect::<Vec<_>>(), [false, true]);
 }
 
 #[test]
-fn outage_that_stayed_below_its_quorum_gets_an_incident_unless_it_is_brief() {
+fn missed_outage_gets_incident_unless_brief() {
     let (id, started_at, ended_at) = (IncidentId::from_u128(7), 2 * SECOND, Some(8 * SECOND));
-    let local = [KnownIncident {
+    let local = [ExistingIncident {
         id,
         started_at: ts(started_at),
         ended_at: ended_at.map(ts),
@@ -328,33 +328,33 @@ fn outage_that_stayed_below_its_quorum_gets_an_incident_unless_it_is_brief() {
         is_rate: false,
         is_local: false,
     }];
-    let mut history = history(&["..xxxxx...", "....xxxx..", ".........."], &[]);
-    let outages = whole(history.clone(), 10).outages;
-    let repaired = repairs(&outages, &local, &window(10), Cause::Change);
-    assert_eq!(repaired, [Repair::Missing(&outages[0])]);
+    let mut history = build_history(&["..xxxxx...", "....xxxx..", ".........."], &[]);
+    let outages = compute_full(history.clone(), 10).outages;
+    let repaired = plan_repairs(&outages, &local, &full_window(10), RecomputeCause::StateChange);
+    assert_eq!(repaired, [IncidentRepair::CreateMissing(&outages[0])]);
 
-    let until_delivery = [KnownIncident { ended_at: Some(ts(60 * SECOND)), ..local[0].clone() }];
-    let cut =
-        Repair::Span { incident_id: id, started_at: None, recovered_at: Some(ts(8 * SECOND)) };
-    let failures = whole(history.clone(), 10).failures;
-    let ends = earlier_ends((&failures, &outages), &until_delivery, &window(10), Cause::Late);
-    assert_eq!(ends, [cut]);
+    let resolved_late = [ExistingIncident { ended_at: Some(ts(60 * SECOND)), ..local[0].clone() }];
+    let shortened =
+        IncidentRepair::UpdateSpan { incident_id: id, started_at: None, recovered_at: Some(ts(8 * SECOND)) };
+    let failures = compute_full(history.clone(), 10).failures;
+    let end_repairs = end_time_repairs((&failures, &outages), &resolved_late, &full_window(10), RecomputeCause::LateResults);
+    assert_eq!(end_repairs, [shortened]);
 
-    for arrival in history.arrivals.iter_mut().filter(|one| one.region_id == RegionId::from_u128(1))
+    for arrival in history.arrivals.iter_mut().filter(|arrival| arrival.region_id == RegionId::from_u128(1))
     {
-        let SlotReport::Check(check) = &mut arrival.step else { panic!("a check") };
+        let SlotReport::Check(check) = &mut arrival.report else { panic!("a check") };
         check.started_at += ms(1_500);
     }
-    let outages = whole(history, 10).outages;
+    let outages = compute_full(history, 10).outages;
     assert_eq!((outages[0].started_at, outages[0].ended_at), (ts(5_500), Some(ts(7_000))));
-    assert_eq!(repairs(&outages, &local, &window(10), Cause::Change), []);
+    assert_eq!(plan_repairs(&outages, &local, &full_window(10), RecomputeCause::StateChange), []);
 }
 
 #[test]
-fn local_incident_ends_when_its_failing_regions_are_up() {
-    let end = |regions: &[&str], is_local| {
-        let Record { failures, outages, .. } = whole(history(regions, &[]), 20);
-        let live = KnownIncident {
+fn local_incident_ends_when_failing_regions_recover() {
+    let repaired_end = |regions: &[&str], is_local| {
+        let VerdictHistory { failures, outages, .. } = compute_full(build_history(regions, &[]), 20);
+        let incident = ExistingIncident {
             id: IncidentId::from_u128(7),
             started_at: ts(2 * SECOND),
             ended_at: Some(ts(18 * SECOND)),
@@ -364,50 +364,50 @@ fn local_incident_ends_when_its_failing_regions_are_up() {
             is_rate: false,
             is_local,
         };
-        match earlier_ends((&failures, &outages), &[live], &window(20), Cause::Change)[..] {
-            [Repair::Span { recovered_at, .. }] => recovered_at.map(|at| at.as_millis() / SECOND),
+        match end_time_repairs((&failures, &outages), &[incident], &full_window(20), RecomputeCause::StateChange)[..] {
+            [IncidentRepair::UpdateSpan { recovered_at, .. }] => recovered_at.map(|at| at.as_millis() / SECOND),
             _ => None,
         }
     };
 
-    let (once, well) = ("..xxxx..............", "....................");
-    assert_eq!(end(&[once, "..              ...."], true), Some(6), "the other one was offline");
-    assert_eq!(end(&["..xxxx...xxx........", well], true), Some(12));
-    assert_eq!(end(&["..xxxx...xxxxxxxxxxx", well], true), None);
-    assert_eq!(end(&["..xxxx              ", well], true), None, "no data is no recovery");
-    assert_eq!(end(&[once, well], false), None, "it is about something else");
+    let (fails_once, healthy) = ("..xxxx..............", "....................");
+    assert_eq!(repaired_end(&[fails_once, "..              ...."], true), Some(6), "the other one was offline");
+    assert_eq!(repaired_end(&["..xxxx...xxx........", healthy], true), Some(12));
+    assert_eq!(repaired_end(&["..xxxx...xxxxxxxxxxx", healthy], true), None);
+    assert_eq!(repaired_end(&["..xxxx              ", healthy], true), None, "no data is no recovery");
+    assert_eq!(repaired_end(&[fails_once, healthy], false), None, "it is about something else");
 }
 
 #[test]
-fn checks_of_an_agent_that_missed_an_edit_count_for_the_same_target() {
-    let unaware = |edits: &[(i64, Value)]| {
-        let mut history = history(&["..xxx.........xxx..."], edits);
+fn old_revision_checks_count_if_target_is_unchanged() {
+    let with_stale_agent = |edits: &[(i64, Value)]| {
+        let mut history = build_history(&["..xxx.........xxx..."], edits);
         history.arrivals.iter_mut().for_each(|arrival| arrival.revision = 1);
-        letters(&whole(history, 20).changes, 20)
+        format_verdicts(&compute_full(history, 20).changes, 20)
     };
-    assert_eq!(unaware(&[(7, json!({ "name": "store" }))]), "..xxx.........xxx...");
+    assert_eq!(with_stale_agent(&[(7, json!({ "name": "store" }))]), "..xxx.........xxx...");
     assert_eq!(
-        unaware(&[(7, json!({ "enabled": false })), (10, json!({}))]),
+        with_stale_agent(&[(7, json!({ "enabled": false })), (10, json!({}))]),
         "..xxx..   ....xxx..."
     );
     assert_eq!(
-        unaware(&[(7, json!({ "target": "https://example.org/" }))]),
+        with_stale_agent(&[(7, json!({ "target": "https://example.org/" }))]),
         "..xxx..?????????????"
     );
 }
 
 #[test]
-fn region_that_went_offline_in_an_earlier_outage_prolongs_no_later_one() {
+fn region_offline_since_earlier_outage_does_not_extend_next() {
     let regions = ["..xxx...........xxx...", "..xxx...........xxxx..", "..xxx                 "];
-    let outages = whole(history(&regions, &[]), 22).outages;
+    let outages = compute_full(build_history(&regions, &[]), 22).outages;
     assert_eq!(outages[1].ended_at, Some(ts(19 * SECOND)));
 }
 
 #[test]
-fn outage_at_the_end_of_a_window_takes_no_later_incident() {
-    let outages = whole(history(&["..xxxx"], &[]), 6).outages;
+fn outage_ignores_incident_starting_after_window() {
+    let outages = compute_full(build_history(&["..xxxx"], &[]), 6).outages;
     let (id, started_at, last_down_at) = (IncidentId::from_u128(7), 30 * SECOND, Some(31 * SECOND));
-    let later = KnownIncident {
+    let later = ExistingIncident {
         id,
         started_at: ts(started_at),
         ended_at: None,
@@ -417,38 +417,38 @@ fn outage_at_the_end_of_a_window_takes_no_later_incident() {
         is_rate: false,
         is_local: false,
     };
-    assert_eq!(repairs(&outages, &[later], &window(6), Cause::Change), []);
+    assert_eq!(plan_repairs(&outages, &[later], &full_window(6), RecomputeCause::StateChange), []);
 }
 
 #[test]
-fn outage_beside_an_offline_region_ends_with_its_down_time() {
+fn outage_with_offline_region_ends_when_quorum_breaks() {
     let regions = ["..xxxxxxxxxxxxxx....", "..xxxxxxxxxxxxxxx...", "..xx                "];
-    assert_eq!(whole(history(&regions, &[]), 20).outages[0].ended_at, Some(ts(16 * SECOND)));
+    assert_eq!(compute_full(build_history(&regions, &[]), 20).outages[0].ended_at, Some(ts(16 * SECOND)));
 }
 
 #[test]
-fn edit_during_a_recovery_keeps_the_end_of_a_warning() {
+fn edit_during_recovery_preserves_warning_end_time() {
     let policy = json!({ "policy": { "recover_after": 3, "stale_after": "10s" } });
-    assert_eq!(verdicts(&["..ssss......"], &[(1, policy.clone()), (8, policy)]), "..ssss......");
+    assert_eq!(verdict_pattern(&["..ssss......"], &[(1, policy.clone()), (8, policy)]), "..ssss......");
 }
 
 #[test]
-fn time_whose_results_are_deleted_is_not_computed() {
-    let mark =
-        Mark { cause: Cause::Upgrade, from: ts(0), until: ts(900 * SECOND), marked_at: ts(0) };
+fn window_skips_time_with_deleted_results() {
+    let request =
+        RecomputeRequest { cause: RecomputeCause::Upgrade, from: ts(0), until: ts(900 * SECOND), marked_at: ts(0) };
     let revisions = [revision(1, 0, &json!({}))];
-    let start = |kept| {
-        mark.window(&revisions, ts(kept * SECOND), mark.until, mark.until).map(|it| it.range.start)
+    let window_start = |retained_from| {
+        request.next_window(&revisions, ts(retained_from * SECOND), request.until, request.until).map(|window| window.range.start)
     };
-    assert_eq!([start(0), start(100), start(900)], [Some(ts(0)), Some(ts(115 * SECOND)), None]);
+    assert_eq!([window_start(0), window_start(100), window_start(900)], [Some(ts(0)), Some(ts(115 * SECOND)), None]);
 }
 
-fn region_text() -> impl Strategy<Value = String> {
+fn arb_pattern() -> impl Strategy<Value = String> {
     let run = (prop::sample::select(vec!['.', '.', 'x', 'x', 's', ' ']), 2usize..14);
     prop::collection::vec(run, 60).prop_map(|runs| {
-        let letters =
-            runs.into_iter().flat_map(|(letter, count)| std::iter::repeat_n(letter, count));
-        "..".chars().chain(letters).take(120).collect()
+        let symbols =
+            runs.into_iter().flat_map(|(symbol, count)| std::iter::repeat_n(symbol, count));
+        "..".chars().chain(symbols).take(120).collect()
     })
 }
 
@@ -456,43 +456,43 @@ proptest! {
     /// Each batch invalidates its own time range, and the stored history is corrected
     /// incrementally.
     #[test]
-    fn any_order_of_arrival_gives_the_same_record(
-        regions in prop::collection::vec(region_text(), 1..4),
+    fn verdict_history_is_independent_of_arrival_order(
+        regions in prop::collection::vec(arb_pattern(), 1..4),
         order in Just((0..36).collect::<Vec<i64>>()).prop_shuffle(),
     ) {
-        let all = history(&regions.iter().map(String::as_str).collect::<Vec<_>>(), &[]);
+        let complete = build_history(&regions.iter().map(String::as_str).collect::<Vec<_>>(), &[]);
         let now = 120 * SECOND;
-        let mut arrived = History { arrivals: Vec::new(), ..all.clone() };
+        let mut arrived = History { arrivals: Vec::new(), ..complete.clone() };
         arrived.abilities.iter_mut().for_each(|ability| ability.able_at = Some(ts(0)));
         let mut stored: Vec<VerdictChange> = vec![(ts(0), Some(Unknown))];
         for batch in order {
             let (region_id, from) = (RegionId::from_u128(batch as u128 % 3), batch / 3 * 10);
-            let of_batch = |one: &&Arrival| one.region_id == region_id && (from..from + 10).contains(&one.step.slot());
-            arrived.arrivals.extend(all.arrivals.iter().filter(of_batch).cloned());
-            let mark = Mark {
-                cause: Cause::Late,
+            let is_in_batch = |arrival: &&ReceivedReport| arrival.region_id == region_id && (from..from + 10).contains(&arrival.report.slot());
+            arrived.arrivals.extend(complete.arrivals.iter().filter(is_in_batch).cloned());
+            let request = RecomputeRequest {
+                cause: RecomputeCause::LateResults,
                 from: ts(from * SECOND),
                 until: ts(now),
                 marked_at: ts(now),
             };
-            let mut window = mark.window(&all.revisions, ts(0), ts(now), ts(now)).unwrap();
-            let read = |window: &Window| {
-                let mut read = arrived.clone();
-                read.arrivals.retain(|one| window.read.contains(&ts(one.step.slot() * SECOND)));
-                read
+            let mut window = request.next_window(&complete.revisions, ts(0), ts(now), ts(now)).unwrap();
+            let load_window = |window: &Window| {
+                let mut loaded = arrived.clone();
+                loaded.arrivals.retain(|arrival| window.read_range.contains(&ts(arrival.report.slot() * SECOND)));
+                loaded
             };
-            if hyperverge_control_core::record::may_have_rate(&read(&window), &stored, mark.cause) {
-                window = window.widened(&all.revisions, ts(0), ts(now));
+            if hyperverge_control_core::record::may_have_failure_rate(&load_window(&window), &stored, request.cause) {
+                window = window.extend_for_failure_rate(&complete.revisions, ts(0), ts(now));
             }
-            let computed = record(read(&window), &stored, &window);
-            if let Some(changes) = rewrite(&stored, &computed.changes, &window.range).changes {
+            let computed = compute_history(load_window(&window), &stored, &window);
+            if let Some(changes) = plan_rewrite(&stored, &computed.changes, &window.range).changes {
                 stored.retain(|(at, _)| *at < window.range.start);
                 stored.extend(changes);
             }
         }
-        let expected = whole(all, 120).changes;
-        prop_assert_eq!(letters(&stored, 120), letters(&expected, 120));
-        let spent = Timeline::of(&stored).spent(ts(0)..ts(now));
+        let expected = compute_full(complete, 120).changes;
+        prop_assert_eq!(format_verdicts(&stored, 120), format_verdicts(&expected, 120));
+        let spent = Timeline::from_verdicts(&stored).time_spent(ts(0)..ts(now));
         let TimeSpent { up, degraded, down, unknown, .. } = spent;
         prop_assert_eq!(up + degraded + down + unknown, ms(now));
     }

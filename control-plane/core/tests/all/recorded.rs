@@ -7,19 +7,19 @@
 
 use crate::units::ts;
 use hyperverge_control_core::notification::NoticeKind;
-use hyperverge_control_core::paging::{Input, Plan, Send, plan};
+use hyperverge_control_core::paging::{Input, Plan, PlannedAnnouncement, plan};
 use serde::Deserialize;
 
 #[derive(Deserialize)]
-struct Decision {
+struct RecordedDecision {
     now: i64,
     input: Input,
     plan: Plan,
 }
 
 #[test]
-fn recorded_inputs_lead_to_the_recorded_plans() {
-    let mut different = Vec::new();
+fn recorded_inputs_produce_recorded_plans() {
+    let mut mismatches = Vec::new();
     for (seed, lines) in [
         (1019, include_str!("recorded/parent-1019.jsonl")),
         (1033, include_str!("recorded/parent-1033.jsonl")),
@@ -28,16 +28,16 @@ fn recorded_inputs_lead_to_the_recorded_plans() {
     ] {
         let mut notifications = 0;
         for (index, line) in lines.lines().enumerate() {
-            let recorded: Decision = serde_json::from_str(line).expect("a decision");
-            let made = plan(&recorded.input, ts(recorded.now));
-            let opens = |send: &&Send| !send.quiet && send.kind == NoticeKind::Opened;
-            notifications += made.sends.iter().filter(opens).count();
-            if made != recorded.plan {
-                let made = serde_json::to_string(&made).unwrap();
-                different.push(format!("seed {seed}, decision {index}: {made}"));
+            let recorded: RecordedDecision = serde_json::from_str(line).expect("a decision");
+            let actual = plan(&recorded.input, ts(recorded.now));
+            let is_outage_announcement = |send: &&PlannedAnnouncement| !send.is_low_priority && send.kind == NoticeKind::Opened;
+            notifications += actual.announcements.iter().filter(is_outage_announcement).count();
+            if actual != recorded.plan {
+                let actual_json = serde_json::to_string(&actual).unwrap();
+                mismatches.push(format!("seed {seed}, decision {index}: {actual_json}"));
             }
         }
         assert_eq!(notifications, 1, "seed {seed}: the gateway");
     }
-    assert!(different.is_empty(), "other plans:\n{}", different.join("\n"));
+    assert!(mismatches.is_empty(), "other plans:\n{}", mismatches.join("\n"));
 }

@@ -7,7 +7,7 @@ use crate::units::{ms, ts};
 use hyperverge_control_core::assignment::Slots;
 use hyperverge_control_core::correlation::{MonitorRegion, RegionAssignment, Scope, Verdict};
 use hyperverge_control_core::evaluation::{
-    MonitorChanges, MonitorSnapshot, MonitorState, Outdated, RegionReports, WatchedMonitor,
+    MonitorChanges, MonitorSnapshot, MonitorState, OutdatedHistory, RegionReports, MonitorWithRegions,
     evaluate, plan_recheck,
 };
 use hyperverge_control_core::ids::{MonitorId, RegionId};
@@ -18,24 +18,24 @@ use std::sync::Arc;
 
 const EDITED_AT: Timestamp = Timestamp::from_millis(100_000);
 
-fn seat(region: &str, complete_through: Option<Timestamp>) -> MonitorRegion {
-    let held = RegionAssignment {
+fn assigned_region(region: &str, complete_through: Option<Timestamp>) -> MonitorRegion {
+    let assignment = RegionAssignment {
         revision: 2,
         first_slot: EDITED_AT.as_secs(),
         slots: Slots::new(ts(0), ms(1_000)),
-        predecessor_through: None,
+        predecessor_complete_through: None,
         complete_through,
         distrusted: false,
     };
-    let (region, held) = (region.to_owned(), Some(held));
+    let (region, held) = (region.to_owned(), Some(assignment));
     MonitorRegion {
         region,
         region_id: None,
-        held,
+        assignment: held,
         row: None,
-        differs: None,
-        no_vote: None,
-        rate: None,
+        mismatch: None,
+        vote_exclusion: None,
+        failure_rate: None,
     }
 }
 
@@ -47,14 +47,14 @@ fn evaluate_at(now: Timestamp, east_reported: bool) -> MonitorChanges {
 fn snapshot(now: Timestamp, east_reported: bool) -> MonitorSnapshot {
     let spec = br#"{"name": "shop", "target": "https://example.com/", "interval": "1s",
         "timeout": "1s", "policy": {"stale_after": "10s"}}"#;
-    let east = seat("east", east_reported.then_some(now));
-    let monitor = WatchedMonitor {
+    let east = assigned_region("east", east_reported.then_some(now));
+    let monitor = MonitorWithRegions {
         monitor_id: MonitorId::nil(),
         revision: 2,
         revised_at: Some(EDITED_AT),
         spec: Arc::new(MonitorSpec::from_json(spec).unwrap()),
-        seats: vec![east, seat("north", Some(now)), seat("west", Some(now))],
-        recent: Default::default(),
+        regions: vec![east, assigned_region("north", Some(now)), assigned_region("west", Some(now))],
+        recent_checks: Default::default(),
     };
     let state = MonitorState {
         monitor_id: MonitorId::nil(),
@@ -71,13 +71,13 @@ fn snapshot(now: Timestamp, east_reported: bool) -> MonitorSnapshot {
         "changed_at": 90_000, "paged": false, "opening_waits": false,
         "regions": [{ "region": "east", "state": "down" }] });
     let incident = Some(serde_json::from_value(incident).unwrap());
-    MonitorSnapshot { monitor, state, incident, delayed_until: None }
+    MonitorSnapshot { monitor, state, incident, results_delayed_until: None }
 }
 
 #[test]
-fn incident_waits_for_the_first_result_after_an_edit() {
-    let waiting = evaluate_at(EDITED_AT + ms(2_000), false);
-    assert_eq!((waiting.change, waiting.state), (None, None));
+fn incident_waits_for_first_result_after_edit() {
+    let before_result = evaluate_at(EDITED_AT + ms(2_000), false);
+    assert_eq!((before_result.change, before_result.state), (None, None));
 
     let recovered = evaluate_at(EDITED_AT + ms(3_000), true);
     assert_eq!(recovered.change.unwrap().summary, "shop is up again after 13s");
@@ -85,74 +85,74 @@ fn incident_waits_for_the_first_result_after_an_edit() {
 }
 
 #[test]
-fn incident_stays_open_while_its_failing_region_has_no_data() {
+fn incident_stays_open_while_failing_region_lacks_data() {
     assert_eq!(evaluate_at(EDITED_AT + ms(10_000), false).change, None);
 }
 
 #[test]
-fn missing_data_counts_from_the_end_of_a_delay() {
+fn no_data_timeout_starts_after_delay_ends() {
     let now = EDITED_AT + ms(600_000);
-    let opens = |delayed_until| {
+    let opens_incident = |results_delayed_until| {
         let mut silent =
-            MonitorSnapshot { incident: None, delayed_until, ..snapshot(EDITED_AT, true) };
+            MonitorSnapshot { incident: None, results_delayed_until, ..snapshot(EDITED_AT, true) };
         (silent.state.verdict, silent.state.since) = (Verdict::Unknown, EDITED_AT);
         evaluate(&mut silent, &[], ms(0), now).change.is_some()
     };
     assert_eq!(
-        [None, Some(now - ms(300_000)), Some(now - ms(299_000))].map(opens),
+        [None, Some(now - ms(300_000)), Some(now - ms(299_000))].map(opens_incident),
         [true, true, false]
     );
 }
 
 #[test]
-fn recovery_without_a_time_waits_for_the_record() {
+fn recovery_with_unknown_time_invalidates_history() {
     let now = EDITED_AT + ms(600_000);
     let mut stalled = snapshot(now, true);
     stalled.state.verdict = Verdict::Unknown;
-    stalled.incident.as_mut().unwrap().widest_down = Some(Scope::Global);
+    stalled.incident.as_mut().unwrap().max_down_scope = Some(Scope::Global);
     let changes = evaluate(&mut stalled, &[], ms(0), now);
     assert_eq!(changes.recovered_at, Some(now));
-    assert_eq!(changes.outdated, Some(Outdated { from: ts(90_000), is_late: true }));
+    assert_eq!(changes.outdated_history, Some(OutdatedHistory { from: ts(90_000), is_late: true }));
 }
 
 #[test]
-fn recovery_without_a_time_is_uncertain_after_any_verdict() {
+fn recovery_with_unknown_time_is_uncertain() {
     let now = EDITED_AT + ms(600_000);
     let is_uncertain = |(verdict, recovered_at)| {
         let mut stalled = snapshot(now, true);
         (stalled.state.verdict, stalled.state.recovered_at) = (verdict, recovered_at);
-        stalled.incident.as_mut().unwrap().widest_down = Some(Scope::Global);
+        stalled.incident.as_mut().unwrap().max_down_scope = Some(Scope::Global);
         let batch = RegionReports {
             region_id: RegionId::nil(),
             reports: Vec::new(),
-            newest_before: None,
+            previous_check: None,
             failing_agent: None,
         };
         evaluate(&mut stalled, &[batch], ms(0), now).is_recovery_uncertain
     };
 
-    let before = [(Verdict::Down, None), (Verdict::Up, None), (Verdict::Up, Some(now - ms(5_000)))];
-    assert_eq!(before.map(is_uncertain), [true, true, false]);
+    let previous_states = [(Verdict::Down, None), (Verdict::Up, None), (Verdict::Up, Some(now - ms(5_000)))];
+    assert_eq!(previous_states.map(is_uncertain), [true, true, false]);
 }
 
 #[test]
-fn unconfirmed_failure_of_a_daily_check_is_checked_again() {
+fn unconfirmed_daily_check_failure_schedules_recheck() {
     let now = EDITED_AT + ms(2_000);
-    let recheck = |interval: &str, failures: u32| {
+    let recheck_delay = |interval: &str, failures: u32| {
         let mut daily = MonitorSnapshot { incident: None, ..snapshot(now, true) };
         let spec =
             json!({ "name": "shop", "target": "https://example.com/", "interval": interval });
         daily.monitor.spec = Arc::new(MonitorSpec::from_json(spec.to_string().as_bytes()).unwrap());
         let row = json!({ "revision": 2, "state": "up", "failures": failures, "successes": 0,
             "newest_slot": 101, "newest_at": now, "observed_at": now });
-        daily.monitor.seats[0].row = Some(serde_json::from_value(row).unwrap());
+        daily.monitor.regions[0].row = Some(serde_json::from_value(row).unwrap());
         let mut changes = evaluate(&mut daily, &[], ms(0), now);
         plan_recheck(&daily, &mut changes, now);
         changes.state.and_then(|state| state.recheck).map(|recheck| recheck.at - now)
     };
 
     assert_eq!(
-        [recheck("24h", 1), recheck("24h", 0), recheck("60s", 1)],
+        [recheck_delay("24h", 1), recheck_delay("24h", 0), recheck_delay("60s", 1)],
         [Some(ms(10_000)), None, None]
     );
 }

@@ -3,7 +3,7 @@
 use crate::units::{ms, ts};
 use bytes::Bytes;
 use hyperverge_control_core::assignment::Slots;
-use hyperverge_control_core::correlation::{CheckReport, ConfirmationMark, SlotReport};
+use hyperverge_control_core::correlation::{CheckReport, ConfirmationCheckId, SlotReport};
 use hyperverge_control_core::ids::{BootId, ConfirmationId, MonitorId};
 use hyperverge_control_core::results::{
     AcceptedRow, AssignedSlots, ConfirmationOrder, RejectedRow, RowValidator,
@@ -14,45 +14,45 @@ use uuid::Uuid;
 
 const NOW: i64 = 1_000_000;
 
-fn validator(undated: bool) -> RowValidator {
-    let span = |first_slot, last_slot| AssignedSlots {
+fn new_validator(undated: bool) -> RowValidator {
+    let assignment = |first_slot, last_slot| AssignedSlots {
         monitor_id: MonitorId::from_u128(1),
         revision: 3,
         slots: Slots { anchor_ms: ts(500), interval_ms: ms(1_000), first_due_ms: None },
         first_slot,
         last_slot,
     };
-    let ordered = ConfirmationOrder {
+    let order = ConfirmationOrder {
         monitor_id: MonitorId::from_u128(1),
         revision: 3,
-        failures: 2,
-        asked_at: ts(40_600),
+        max_failures: 2,
+        requested_at: ts(40_600),
     };
-    let of_another = ConfirmationOrder { monitor_id: MonitorId::from_u128(9), ..ordered };
-    let ordered =
-        [(ConfirmationId::from_u128(7), ordered), (ConfirmationId::from_u128(8), of_another)]
+    let other_monitor_order = ConfirmationOrder { monitor_id: MonitorId::from_u128(9), ..order };
+    let orders =
+        [(ConfirmationId::from_u128(7), order), (ConfirmationId::from_u128(8), other_monitor_order)]
             .into();
-    let undated = undated.then_some(BootId::max());
-    RowValidator::new([span(10, Some(20)), span(30, None)], ordered, undated, ts(NOW))
+    let boot_id = undated.then_some(BootId::max());
+    RowValidator::new([assignment(10, Some(20)), assignment(30, None)], orders, boot_id, ts(NOW))
 }
 
-fn undated() -> RowValidator {
-    validator(true)
+fn undated_validator() -> RowValidator {
+    new_validator(true)
 }
 
 /// Returns the second check of confirmation round 7.
-fn of_confirmation() -> ResultRow {
+fn confirmation_row() -> ResultRow {
     ResultRow {
         burst_id: Bytes::copy_from_slice(Uuid::from_u128(7).as_bytes()),
         burst_index: 2,
         due_us: 40_800_000,
         started_us: 40_800_000,
         ended_us: 40_900_000,
-        ..row(40)
+        ..scheduled_row(40)
     }
 }
 
-fn row(slot: i64) -> ResultRow {
+fn scheduled_row(slot: i64) -> ResultRow {
     ResultRow {
         monitor_id: Bytes::copy_from_slice(Uuid::from_u128(1).as_bytes()),
         revision: 3,
@@ -65,14 +65,14 @@ fn row(slot: i64) -> ResultRow {
     }
 }
 
-fn field(checked: Result<AcceptedRow, RejectedRow>) -> Option<&'static str> {
-    checked.err().map(|row| row.field)
+fn rejected_field(result: Result<AcceptedRow, RejectedRow>) -> Option<&'static str> {
+    result.err().map(|error| error.field)
 }
 
 #[test]
-fn only_slots_that_the_agent_owned_and_that_are_past_are_believed() {
-    let rows = validator(false);
-    for (slot, wrong) in [
+fn only_assigned_past_slots_are_accepted() {
+    let validator = new_validator(false);
+    for (slot, expected_field) in [
         (9, Some("slot")),
         (10, None),
         (20, None),
@@ -84,19 +84,19 @@ fn only_slots_that_the_agent_owned_and_that_are_past_are_believed() {
         (1_005, Some("slot")),
         (i64::MAX, Some("slot")),
     ] {
-        let mut row = row(slot.min(2_000));
+        let mut row = scheduled_row(slot.min(2_000));
         row.slot = slot;
         // Give the check zero duration, so that only the slot can cause a rejection.
         row.ended_us = row.started_us;
-        assert_eq!(field(rows.row(&row)), wrong, "{slot}");
+        assert_eq!(rejected_field(validator.validate_row(&row)), expected_field, "{slot}");
     }
 }
 
 #[test]
-fn each_broken_rule_is_named() {
-    let rows = validator(false);
-    type Break = (&'static str, fn(&mut ResultRow));
-    let broken: [Break; 17] = [
+fn invalid_row_reports_offending_field() {
+    let validator = new_validator(false);
+    type InvalidCase = (&'static str, fn(&mut ResultRow));
+    let cases: [InvalidCase; 17] = [
         ("monitor_id", |row| row.monitor_id = Bytes::from_static(b"short")),
         ("monitor_id", |row| row.monitor_id = Bytes::from_static(&[9; 16])),
         ("monitor_id", |row| row.revision = 4),
@@ -119,31 +119,31 @@ fn each_broken_rule_is_named() {
         }),
     ];
 
-    for (wrong, break_it) in broken {
-        let mut row = row(40);
-        break_it(&mut row);
-        assert_eq!(field(rows.row(&row)), Some(wrong), "{row:?}");
+    for (expected_field, corrupt) in cases {
+        let mut row = scheduled_row(40);
+        corrupt(&mut row);
+        assert_eq!(rejected_field(validator.validate_row(&row)), Some(expected_field), "{row:?}");
     }
 }
 
 #[test]
-fn confirmation_result_needs_an_earlier_order() {
-    let rows = validator(false);
-    let fit = rows.row(&of_confirmation()).unwrap();
-    assert_eq!((fit.row.burst_id, fit.row.burst_index), (ConfirmationId::from_u128(7), 2));
-    let mark = ConfirmationMark { id: ConfirmationId::from_u128(7), index: 2 };
+fn confirmation_result_requires_prior_request() {
+    let validator = new_validator(false);
+    let accepted = validator.validate_row(&confirmation_row()).unwrap();
+    assert_eq!((accepted.row.confirmation_id, accepted.row.confirmation_index), (ConfirmationId::from_u128(7), 2));
+    let mark = ConfirmationCheckId { id: ConfirmationId::from_u128(7), index: 2 };
     assert!(
-        matches!(fit.report, Some(SlotReport::Check(CheckReport { confirmation: Some(m), .. })) if m == mark)
+        matches!(accepted.report, Some(SlotReport::Check(CheckReport { confirmation: Some(m), .. })) if m == mark)
     );
 
     // A confirmation check may run during a slot that isn't assigned to the agent, so only the
     // start time is rejected here.
-    let mut first = ResultRow { slot: 25, ..of_confirmation() };
-    (first.due_us, first.started_us, first.ended_us) = (25_600_000, 25_600_000, 25_600_000);
-    assert_eq!(field(rows.row(&first)), Some("started_us"), "before it was asked");
+    let mut too_early = ResultRow { slot: 25, ..confirmation_row() };
+    (too_early.due_us, too_early.started_us, too_early.ended_us) = (25_600_000, 25_600_000, 25_600_000);
+    assert_eq!(rejected_field(validator.validate_row(&too_early)), Some("started_us"), "before it was asked");
 
-    type Break = (&'static str, fn(&mut ResultRow));
-    let broken: [Break; 10] = [
+    type InvalidCase = (&'static str, fn(&mut ResultRow));
+    let cases: [InvalidCase; 10] = [
         ("burst_id", |row| row.burst_id = Bytes::from_static(&[1; 16])),
         ("burst_id", |row| row.burst_id = Bytes::from_static(b"short")),
         ("burst_id", |row| {
@@ -157,60 +157,60 @@ fn confirmation_result_needs_an_earlier_order() {
         ("slot", |row| row.slot = i64::MAX),
         ("due_us", |row| row.due_us -= 1),
     ];
-    for (wrong, break_it) in broken {
-        let mut row = of_confirmation();
-        break_it(&mut row);
-        assert_eq!(field(rows.row(&row)), Some(wrong), "{row:?}");
+    for (expected_field, corrupt) in cases {
+        let mut row = confirmation_row();
+        corrupt(&mut row);
+        assert_eq!(rejected_field(validator.validate_row(&row)), Some(expected_field), "{row:?}");
     }
 
-    let nobody_knows_when = field(undated().row(&of_confirmation()));
-    assert_eq!(nobody_knows_when, Some("burst_id"));
+    let undated_error = rejected_field(undated_validator().validate_row(&confirmation_row()));
+    assert_eq!(undated_error, Some("burst_id"));
 }
 
 #[test]
-fn undated_rows_are_history_of_what_was_asked() {
-    let rows = validator(true);
-    let mut undated = row(0);
+fn undated_rows_require_assignment_and_skip_evaluation() {
+    let validator = new_validator(true);
+    let mut undated = scheduled_row(0);
     (undated.due_us, undated.started_us, undated.ended_us) = (0, 5, 9);
-    assert!(rows.row(&undated).unwrap().report.is_none());
+    assert!(validator.validate_row(&undated).unwrap().report.is_none());
     undated.revision = 9;
-    assert_eq!(field(rows.row(&undated)), Some("monitor_id"));
+    assert_eq!(rejected_field(validator.validate_row(&undated)), Some("monitor_id"));
 }
 
 #[test]
-fn what_was_observed_is_not_missed() {
-    let rows = validator(false);
+fn missed_ranges_are_validated_and_reported_by_reason() {
+    let validator = new_validator(false);
     let missed = |reason: MissedReason, first_slot, last_slot| MissedSlots {
-        monitor_id: row(0).monitor_id,
+        monitor_id: scheduled_row(0).monitor_id,
         revision: 3,
         first_slot,
         last_slot,
         reason: reason.into(),
     };
 
-    assert!(rows.missed(&missed(MissedReason::Overload, 30, 40)).unwrap().report.is_some());
-    assert!(rows.missed(&missed(MissedReason::SpoolFull, 30, 40)).unwrap().report.is_none());
-    for wrong in [
+    assert!(validator.validate_missed(&missed(MissedReason::Overload, 30, 40)).unwrap().report.is_some());
+    assert!(validator.validate_missed(&missed(MissedReason::SpoolFull, 30, 40)).unwrap().report.is_none());
+    for invalid in [
         missed(MissedReason::Overload, 40, 30),
         missed(MissedReason::Overload, 20, 30),
         missed(MissedReason::Unspecified, 30, 40),
         missed(MissedReason::Stopped, 30, 5_000),
     ] {
-        assert!(rows.missed(&wrong).is_err(), "{wrong:?}");
+        assert!(validator.validate_missed(&invalid).is_err(), "{invalid:?}");
     }
 }
 
 #[test]
-fn agent_that_missed_an_edit_reports_the_earlier_revision_while_it_has_the_monitor() {
-    let span = |revision, first_slot, last_slot| AssignedSlots {
+fn old_revision_is_accepted_while_monitor_stays_assigned() {
+    let assignment = |revision, first_slot, last_slot| AssignedSlots {
         monitor_id: MonitorId::from_u128(1),
         revision,
         slots: Slots { anchor_ms: ts(500), interval_ms: ms(1_000), first_due_ms: None },
         first_slot,
         last_slot: Some(last_slot),
     };
-    let assigned = [span(3, 10, 20), span(4, 21, 50)];
-    let validator = RowValidator::new(assigned, [].into(), None, ts(NOW));
-    assert!(validator.row(&row(50)).is_ok());
-    assert_eq!(validator.row(&row(51)).unwrap_err().field, "slot");
+    let assignments = [assignment(3, 10, 20), assignment(4, 21, 50)];
+    let validator = RowValidator::new(assignments, [].into(), None, ts(NOW));
+    assert!(validator.validate_row(&scheduled_row(50)).is_ok());
+    assert_eq!(validator.validate_row(&scheduled_row(51)).unwrap_err().field, "slot");
 }

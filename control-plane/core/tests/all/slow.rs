@@ -5,10 +5,10 @@
 use crate::units::{ms, ts};
 use hyperverge_control_core::assignment::Slots;
 use hyperverge_control_core::correlation::{
-    CheckReport, MonitorRegion, Newest, RegionAssignment, Scope, SlotReport, Verdict,
+    CheckReport, MonitorRegion, LatestCheck, RegionAssignment, Scope, SlotReport, Verdict,
 };
 use hyperverge_control_core::evaluation::{
-    MonitorSnapshot, MonitorState, RegionReports, WatchedMonitor, evaluate,
+    MonitorSnapshot, MonitorState, RegionReports, MonitorWithRegions, evaluate,
 };
 use hyperverge_control_core::ids::{MonitorId, RegionId};
 use hyperverge_control_core::incident::{Change, EventKind};
@@ -19,30 +19,30 @@ use std::sync::Arc;
 
 const INTERVAL_MS: i64 = 30_000;
 
-fn seat((number, region): (u128, &str)) -> MonitorRegion {
-    let held = RegionAssignment {
+fn assigned_region((number, region): (u128, &str)) -> MonitorRegion {
+    let assignment = RegionAssignment {
         revision: 1,
         first_slot: 0,
         slots: Slots::new(ts(0), ms(INTERVAL_MS)),
-        predecessor_through: None,
+        predecessor_complete_through: None,
         complete_through: Some(ts(INTERVAL_MS)),
         distrusted: false,
     };
     let (region, region_id, held) =
-        (region.to_owned(), Some(RegionId::from_u128(number)), Some(held));
-    MonitorRegion { region, region_id, held, row: None, differs: None, no_vote: None, rate: None }
+        (region.to_owned(), Some(RegionId::from_u128(number)), Some(assignment));
+    MonitorRegion { region, region_id, assignment: held, row: None, mismatch: None, vote_exclusion: None, failure_rate: None }
 }
 
 fn snapshot(recover_after: u32) -> MonitorSnapshot {
     let spec = json!({ "name": "shop", "target": "https://example.com/", "interval": "30s",
         "policy": { "recover_after": recover_after, "failure_rate": false } });
-    let monitor = WatchedMonitor {
+    let monitor = MonitorWithRegions {
         monitor_id: MonitorId::nil(),
         revision: 1,
         revised_at: None,
         spec: Arc::new(MonitorSpec::from_json(spec.to_string().as_bytes()).unwrap()),
-        seats: (0..).zip(["east", "north", "west"]).map(seat).collect(),
-        recent: Default::default(),
+        regions: (0..).zip(["east", "north", "west"]).map(assigned_region).collect(),
+        recent_checks: Default::default(),
     };
     let state = MonitorState {
         monitor_id: MonitorId::nil(),
@@ -55,14 +55,14 @@ fn snapshot(recover_after: u32) -> MonitorSnapshot {
         recovered_at: None,
         recheck: None,
     };
-    MonitorSnapshot { monitor, state, incident: None, delayed_until: None }
+    MonitorSnapshot { monitor, state, incident: None, results_delayed_until: None }
 }
 
 /// Builds a check report from a symbol: `.` for a success, `s` for a slow check, `c` for a
 /// certificate warning, `p` for no data, `x` for a refused connection and `l` for exceeding
 /// `expect.latency`.
-fn report(letter: char, slot: i64, started_at: i64) -> SlotReport {
-    let (outcome, reason, message) = match letter {
+fn check_report(symbol: char, slot: i64, started_at: i64) -> SlotReport {
+    let (outcome, reason, message) = match symbol {
         's' => (Outcome::Degraded, Some("latency"), Some("took 2 s, expected at most 1 s")),
         'c' => (Outcome::Degraded, Some("certificate_days"), None),
         'p' => (Outcome::Policy, Some("policy_rate"), None),
@@ -83,13 +83,13 @@ fn report(letter: char, slot: i64, started_at: i64) -> SlotReport {
 }
 
 /// Applies `change` to the snapshot, treating any outage as announced immediately.
-fn store(snapshot: &mut MonitorSnapshot, change: &Change, now: i64) {
-    let before = snapshot.incident.take();
-    let down = (change.verdict == Verdict::Down).then_some(change.scope);
-    let widest_down = before.as_ref().and_then(|open| open.widest_down).max(down);
+fn apply_change(snapshot: &mut MonitorSnapshot, change: &Change, now: i64) {
+    let previous = snapshot.incident.take();
+    let down_scope = (change.verdict == Verdict::Down).then_some(change.scope);
+    let widest_down = previous.as_ref().and_then(|open| open.max_down_scope).max(down_scope);
     let open = json!({ "verdict": change.verdict, "scope": change.scope, "cause": change.cause,
         "regions": change.regions, "started_at": change.started_at, "changed_at": now,
-        "opened_at": before.map_or(now, |open| open.opened_at.as_millis()), "widest_down": widest_down,
+        "opened_at": previous.map_or(now, |open| open.opened_at.as_millis()), "widest_down": widest_down,
         "paged": widest_down.is_some(), "opening_waits": false, "told_quietly": true,
         "details": change.details() });
     let open = serde_json::from_value(open).unwrap();
@@ -98,56 +98,56 @@ fn store(snapshot: &mut MonitorSnapshot, change: &Change, now: i64) {
 
 /// Runs space-separated `rounds` of checks and returns the incident changes. Each round has one
 /// symbol for each of the three regions.
-fn changes(recover_after: u32, rounds: &str) -> Vec<Change> {
+fn run_rounds(recover_after: u32, rounds: &str) -> Vec<Change> {
     let (mut snapshot, mut changes) = (snapshot(recover_after), Vec::new());
     for (slot, round) in (1..).zip(rounds.split(' ')) {
-        for (index, letter) in round.chars().enumerate() {
+        for (index, symbol) in round.chars().enumerate() {
             let now = slot * INTERVAL_MS + 10_000 * index as i64;
-            let seat = &mut snapshot.monitor.seats[index];
-            seat.held.as_mut().unwrap().complete_through = Some(ts(now));
+            let region = &mut snapshot.monitor.regions[index];
+            region.assignment.as_mut().unwrap().complete_through = Some(ts(now));
             let reports = RegionReports {
-                region_id: seat.region_id.unwrap(),
-                reports: vec![report(letter, slot, now)],
-                newest_before: Some(Newest { slot: slot - 1, started_at: ts(now - INTERVAL_MS) }),
+                region_id: region.region_id.unwrap(),
+                reports: vec![check_report(symbol, slot, now)],
+                previous_check: Some(LatestCheck { slot: slot - 1, started_at: ts(now - INTERVAL_MS) }),
                 failing_agent: None,
             };
 
             let evaluated = evaluate(&mut snapshot, &[reports], ms(0), ts(now));
             snapshot.state = evaluated.state.unwrap_or(snapshot.state);
-            evaluated.change.iter().for_each(|change| store(&mut snapshot, change, now));
+            evaluated.change.iter().for_each(|change| apply_change(&mut snapshot, change, now));
             changes.extend(evaluated.change);
         }
     }
     changes
 }
 
-fn of_kind(changes: &[Change], kind: EventKind) -> Vec<&Change> {
+fn filter_by_kind(changes: &[Change], kind: EventKind) -> Vec<&Change> {
     changes.iter().filter(|change| change.kind() == kind).collect()
 }
 
 #[test]
-fn one_slow_region_is_a_local_incident_until_it_is_up() {
-    let changes = changes(2, "s.. s.. ... s.. x.. s.. s.. ... ...");
+fn slow_region_opens_local_incident_until_recovered() {
+    let changes = run_rounds(2, "s.. s.. ... s.. x.. s.. s.. ... ...");
     let [opened, resolved] = &changes[..] else { panic!("{changes:#?}") };
     assert_eq!(opened.summary, "shop is slow in 1 of 3 regions (east): takes 2 s");
     assert_eq!((opened.verdict, opened.scope), (Verdict::Up, Scope::Local));
     assert_eq!(opened.started_at, ts(INTERVAL_MS));
-    assert!(opened.intent.is_some_and(|intent| intent.quiet));
+    assert!(opened.intent.is_some_and(|intent| intent.is_low_priority));
     assert_eq!(resolved.summary, "shop is up again after 3m 30s; it was: takes 2 s");
 }
 
 #[test]
-fn single_slow_check_and_other_warnings_open_nothing() {
-    assert_eq!(changes(2, "s.. ... s.. .s."), []);
-    assert_eq!(changes(2, "p.. p.. s.. ... ..."), []);
-    assert_eq!(changes(2, "c.. c.. c.."), []);
+fn isolated_slow_checks_and_other_warnings_open_nothing() {
+    assert_eq!(run_rounds(2, "s.. ... s.. .s."), []);
+    assert_eq!(run_rounds(2, "p.. p.. s.. ... ..."), []);
+    assert_eq!(run_rounds(2, "c.. c.. c.."), []);
 }
 
 #[test]
-fn last_region_to_recover_from_slowness_gets_no_incident() {
+fn last_region_to_recover_opens_no_new_incident() {
     for recover_after in 1..=3 {
-        let changes = changes(recover_after, "sss sss sss ... ... ... ...");
-        assert_eq!(of_kind(&changes, EventKind::Opened).len(), 1, "{changes:#?}");
+        let changes = run_rounds(recover_after, "sss sss sss ... ... ... ...");
+        assert_eq!(filter_by_kind(&changes, EventKind::Opened).len(), 1, "{changes:#?}");
         let last = changes.last().unwrap();
         assert_eq!((last.kind(), last.verdict), (EventKind::Resolved, Verdict::Degraded));
         assert!(!last.summary.contains("still"), "{}", last.summary);
@@ -155,9 +155,9 @@ fn last_region_to_recover_from_slowness_gets_no_incident() {
 }
 
 #[test]
-fn region_that_stays_slow_delays_no_all_clear() {
+fn slow_region_does_not_delay_outage_recovery() {
     for (failure, verdict) in [("sss", Verdict::Degraded), ("xxx", Verdict::Down)] {
-        let changes = changes(2, &format!("{failure} {failure} s.. s.. s.. s.."));
+        let changes = run_rounds(2, &format!("{failure} {failure} s.. s.. s.. s.."));
         let [.., resolved, opened] = &changes[..] else { panic!("{changes:#?}") };
         assert_eq!((resolved.kind(), resolved.verdict), (EventKind::Resolved, verdict));
         assert_eq!((opened.kind(), opened.scope), (EventKind::Opened, Scope::Local));
@@ -165,14 +165,14 @@ fn region_that_stays_slow_delays_no_all_clear() {
 }
 
 #[test]
-fn all_clear_names_the_failure_and_no_slow_success() {
+fn recovery_summary_reports_outage_cause_not_slowness() {
     let recoveries =
         ["sss sss sss", "sss ... ...", "s.. s.. ...", "sxx sxx sxx ..s ...", "..x ..s"];
     for (failure, cause) in [('x', "connection refused"), ('l', "takes 9 s")] {
-        for (recovery, recover_after) in recoveries.iter().flat_map(|it| [(it, 2), (it, 4)]) {
+        for (recovery, recover_after) in recoveries.iter().flat_map(|recovery| [(recovery, 2), (recovery, 4)]) {
             let rounds = format!("xxx xxx xxx xxx xxx {recovery} ... ... ... ...");
-            let changes = changes(recover_after, &rounds.replace('x', &failure.to_string()));
-            let summary = &of_kind(&changes, EventKind::Resolved)[0].summary;
+            let changes = run_rounds(recover_after, &rounds.replace('x', &failure.to_string()));
+            let summary = &filter_by_kind(&changes, EventKind::Resolved)[0].summary;
             let case = format!("{rounds} with recover_after {recover_after}");
             assert!(summary.contains(&format!("it was: {cause}")), "{case}: {summary}");
         }

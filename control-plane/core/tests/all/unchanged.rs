@@ -5,7 +5,7 @@
 use crate::units::{ms, ts};
 use hyperverge_control_core::correlation::{Scope, Verdict};
 use hyperverge_control_core::evaluation::{
-    MonitorSnapshot, MonitorState, Rechecks, WatchedMonitor, evaluate, unchanged_until,
+    MonitorSnapshot, MonitorState, RecheckAvailability, MonitorWithRegions, evaluate, unchanged_until,
 };
 use hyperverge_control_core::ids::MonitorId;
 use hyperverge_control_core::time::Timestamp;
@@ -19,18 +19,18 @@ const NOW: Timestamp = Timestamp::from_millis(3_005_000);
 /// `failed_at`.
 fn snapshot(state: &str, failed_at: Timestamp) -> MonitorSnapshot {
     let spec = br#"{"name": "shop", "target": "https://example.com/", "interval": "30s"}"#;
-    let held = json!({ "revision": 1, "first_slot": 0, "complete_through": NOW,
+    let assignment = json!({ "revision": 1, "first_slot": 0, "complete_through": NOW,
         "slots": { "anchor_ms": 0, "interval_ms": 30_000 } });
     let row = json!({ "revision": 1, "state": state, "since": 1_000, "failures": 1, "successes": 0,
         "newest_slot": failed_at.as_millis() / 30_000, "observed_at": failed_at, "reason": "status" });
-    let seat = json!({ "region": "east", "held": held, "row": row });
-    let monitor = WatchedMonitor {
+    let region = json!({ "region": "east", "held": assignment, "row": row });
+    let monitor = MonitorWithRegions {
         monitor_id: MonitorId::nil(),
         revision: 1,
         revised_at: None,
         spec: Arc::new(MonitorSpec::from_json(spec).unwrap()),
-        seats: vec![from_value(seat).unwrap()],
-        recent: Default::default(),
+        regions: vec![from_value(region).unwrap()],
+        recent_checks: Default::default(),
     };
 
     let is_down = state == "down";
@@ -49,10 +49,10 @@ fn snapshot(state: &str, failed_at: Timestamp) -> MonitorSnapshot {
         recovered_at: None,
         recheck: None,
     };
-    MonitorSnapshot { monitor, state, incident, delayed_until: None }
+    MonitorSnapshot { monitor, state, incident, results_delayed_until: None }
 }
 
-fn seconds(mut snapshot: MonitorSnapshot, rechecks: Rechecks) -> Option<i64> {
+fn unchanged_for_secs(mut snapshot: MonitorSnapshot, rechecks: RecheckAvailability) -> Option<i64> {
     let mut changes = evaluate(&mut snapshot, &[], ms(0), NOW);
     assert_eq!(changes.change, None);
     rechecks.plan(&snapshot, &mut changes, NOW);
@@ -60,42 +60,42 @@ fn seconds(mut snapshot: MonitorSnapshot, rechecks: Rechecks) -> Option<i64> {
 }
 
 #[test]
-fn lasting_outage_waits_ten_minutes_unless_it_is_checked_again() {
-    let both = [Rechecks::Refused, Rechecks::Possible];
-    assert_eq!(both.map(|it| seconds(snapshot("down", NOW - ms(5_000)), it)), [Some(600), Some(8)]);
+fn ongoing_outage_skips_evaluation_until_recheck_or_timeout() {
+    let modes = [RecheckAvailability::RateLimited, RecheckAvailability::Available];
+    assert_eq!(modes.map(|mode| unchanged_for_secs(snapshot("down", NOW - ms(5_000)), mode)), [Some(600), Some(8)]);
 }
 
 #[test]
-fn outage_with_missed_slots_is_evaluated_before_its_results_are_stale() {
-    let after = |age| seconds(snapshot("down", NOW - ms(age)), Rechecks::Refused);
-    assert_eq!([35_000, 75_000, 85_000].map(after), [Some(25), Some(8), None]);
+fn outage_is_evaluated_before_results_go_stale() {
+    let skip_for_age = |age| unchanged_for_secs(snapshot("down", NOW - ms(age)), RecheckAvailability::RateLimited);
+    assert_eq!([35_000, 75_000, 85_000].map(skip_for_age), [Some(25), Some(8), None]);
 }
 
 #[test]
-fn first_failure_waits_for_its_next_result() {
-    assert_eq!(seconds(snapshot("up", NOW - ms(5_000)), Rechecks::Possible), Some(60));
+fn first_failure_defers_evaluation_until_next_result() {
+    assert_eq!(unchanged_for_secs(snapshot("up", NOW - ms(5_000)), RecheckAvailability::Available), Some(60));
 }
 
 #[test]
-fn change_of_an_incident_needs_no_second_evaluation() {
+fn incident_change_needs_no_second_evaluation() {
     let mut opening = snapshot("up", NOW - ms(5_000));
-    opening.monitor.seats = snapshot("down", NOW - ms(5_000)).monitor.seats;
+    opening.monitor.regions = snapshot("down", NOW - ms(5_000)).monitor.regions;
     let changes = evaluate(&mut opening, &[], ms(0), NOW);
     assert!(changes.change.is_some());
     assert_eq!(
-        unchanged_until(&opening, &changes, Rechecks::Refused, NOW),
+        unchanged_until(&opening, &changes, RecheckAvailability::RateLimited, NOW),
         Some(NOW + ms(600_000))
     );
 }
 
 #[test]
-fn unknown_monitor_is_not_up_while_newer_results_are_arriving() {
-    let verdict = |behind_ms, last_batch_ms| {
-        let mut snapshot = snapshot("up", NOW - ms(behind_ms));
-        (snapshot.state.verdict, snapshot.delayed_until) =
+fn verdict_stays_unknown_while_backlog_arrives() {
+    let verdict = |lag_ms, last_batch_ms| {
+        let mut snapshot = snapshot("up", NOW - ms(lag_ms));
+        (snapshot.state.verdict, snapshot.results_delayed_until) =
             (Verdict::Unknown, Some(NOW - ms(last_batch_ms)));
-        snapshot.monitor.seats[0].held.as_mut().unwrap().complete_through =
-            Some(NOW - ms(behind_ms));
+        snapshot.monitor.regions[0].assignment.as_mut().unwrap().complete_through =
+            Some(NOW - ms(lag_ms));
         evaluate(&mut snapshot, &[], ms(0), NOW).state.map(|state| state.verdict)
     };
 

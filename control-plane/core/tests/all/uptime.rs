@@ -4,12 +4,12 @@ use crate::units::{ms, ts};
 use hyperverge_control_core::correlation::Verdict;
 use hyperverge_control_core::time::Timestamp;
 use hyperverge_control_core::uptime::{
-    PastIncident, State, TimeSpent, Timeline, VerdictChange, rebuild,
+    LegacyIncident, State, TimeSpent, Timeline, VerdictChange, reconstruct_changes,
 };
 use proptest::prelude::*;
 use std::ops::Range;
 
-fn by_brute_force(
+fn brute_force_time_spent(
     changes: &[VerdictChange],
     windows: &[Range<Timestamp>],
     range: Range<Timestamp>,
@@ -19,14 +19,14 @@ fn by_brute_force(
         let Some((_, Some(verdict))) = changes.iter().rfind(|(since, _)| *since <= at) else {
             continue;
         };
-        let time = match verdict {
+        let total = match verdict {
             _ if windows.iter().any(|window| window.contains(&at)) => &mut spent.maintenance,
             Verdict::Up => &mut spent.up,
             Verdict::Degraded => &mut spent.degraded,
             Verdict::Down => &mut spent.down,
             Verdict::Unknown => &mut spent.unknown,
         };
-        *time += ms(1);
+        *total += ms(1);
     }
     spent
 }
@@ -38,7 +38,7 @@ pub(crate) fn any_verdict() -> impl Strategy<Value = Option<Verdict>> {
 
 proptest! {
     #[test]
-    fn time_is_exact(
+    fn time_spent_matches_brute_force(
         changes in proptest::collection::btree_map(0i64..1_000, any_verdict(), 0..20),
         windows in proptest::collection::vec((0i64..1_000, 0i64..200), 0..6),
         from in 0i64..1_000, length in 0i64..1_000,
@@ -48,13 +48,13 @@ proptest! {
         let windows: Vec<Range<Timestamp>> =
             windows.into_iter().map(|(start, length)| ts(start)..ts(start + length)).collect();
         let range = ts(from)..ts(from + length);
-        let found = Timeline::of(&changes).covered(&windows, State::Maintenance).spent(range.clone());
-        prop_assert_eq!(found, by_brute_force(&changes, &windows, range));
+        let actual = Timeline::from_verdicts(&changes).overlay(&windows, State::Maintenance).time_spent(range.clone());
+        prop_assert_eq!(actual, brute_force_time_spent(&changes, &windows, range));
     }
 }
 
 #[test]
-fn uptime_is_rounded_down_and_leaves_out_what_nobody_knows() {
+fn uptime_rounds_down_and_excludes_unknown_time() {
     let spent = TimeSpent {
         up: ms(9_999_999),
         down: ms(1),
@@ -69,16 +69,16 @@ fn uptime_is_rounded_down_and_leaves_out_what_nobody_knows() {
 }
 
 #[test]
-fn the_past_is_made_of_incidents_while_somebody_watched() {
-    let incident = |started_at, known_at, resolved_at| PastIncident {
+fn history_is_reconstructed_from_legacy_incidents() {
+    let incident = |started_at, detected_at, resolved_at| LegacyIncident {
         started_at,
-        verdicts: vec![(known_at, Verdict::Down), (known_at + ms(10), Verdict::Degraded)],
+        verdicts: vec![(detected_at, Verdict::Down), (detected_at + ms(10), Verdict::Degraded)],
         resolved_at,
     };
     let incidents = [incident(ts(150), ts(160), Some(ts(300))), incident(ts(900), ts(910), None)];
-    let changes = rebuild(&[ts(100)..ts(400), ts(600)..ts(1_000)], &incidents);
+    let changes = reconstruct_changes(&[ts(100)..ts(400), ts(600)..ts(1_000)], &incidents);
     let (up, down, degraded) = (Some(Verdict::Up), Some(Verdict::Down), Some(Verdict::Degraded));
-    let wanted = [
+    let expected = [
         (100, up),
         (150, down),
         (170, degraded),
@@ -89,26 +89,26 @@ fn the_past_is_made_of_incidents_while_somebody_watched() {
         (920, degraded),
         (1_000, None),
     ];
-    assert_eq!(changes, wanted.map(|(at, verdict)| (ts(at), verdict)));
+    assert_eq!(changes, expected.map(|(at, verdict)| (ts(at), verdict)));
 }
 
-fn timeline(changes: &[(i64, State)], maintenance: Range<i64>) -> Timeline {
+fn timeline_with_maintenance(changes: &[(i64, State)], maintenance: Range<i64>) -> Timeline {
     let maintenance = ts(maintenance.start)..ts(maintenance.end);
     Timeline::from_iter(changes.iter().map(|&(at, state)| (ts(at), state)))
-        .covered(&[maintenance], State::Maintenance)
+        .overlay(&[maintenance], State::Maintenance)
 }
 
 #[test]
-fn maintenance_hides_neither_good_nor_bad_time_of_another_monitor() {
+fn maintenance_does_not_mask_other_monitors() {
     let (up, down) = (State::Up, State::Down);
-    let planned = timeline(&[(0, up), (20, down), (50, up)], 10..60);
-    let failing = timeline(&[(0, up), (40, down), (70, up)], 0..0);
-    let time = TimeSpent { up: ms(70), down: ms(30), ..TimeSpent::default() };
-    assert_eq!(Timeline::worst([&planned, &failing]).spent(ts(0)..ts(100)), time);
+    let in_maintenance = timeline_with_maintenance(&[(0, up), (20, down), (50, up)], 10..60);
+    let failing = timeline_with_maintenance(&[(0, up), (40, down), (70, up)], 0..0);
+    let expected = TimeSpent { up: ms(70), down: ms(30), ..TimeSpent::default() };
+    assert_eq!(Timeline::merge_worst([&in_maintenance, &failing]).time_spent(ts(0)..ts(100)), expected);
 }
 
 #[test]
-fn maintenance_does_not_count_before_the_first_check() {
-    let time = TimeSpent { up: ms(40), maintenance: ms(10), ..TimeSpent::default() };
-    assert_eq!(timeline(&[(50, State::Up)], 10..60).spent(ts(0)..ts(100)), time);
+fn maintenance_before_first_check_is_ignored() {
+    let expected = TimeSpent { up: ms(40), maintenance: ms(10), ..TimeSpent::default() };
+    assert_eq!(timeline_with_maintenance(&[(50, State::Up)], 10..60).time_spent(ts(0)..ts(100)), expected);
 }

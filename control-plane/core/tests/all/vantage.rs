@@ -4,7 +4,7 @@ use crate::units::ms;
 use hyperverge_control_core::subject::SubjectKind;
 use hyperverge_control_core::time::Timestamp;
 use hyperverge_control_core::vantage::{
-    Agent, FRESH_MS, Input, Look, MIN_DISTRUST_MS, Plan, Watch, plan,
+    Agent, MAX_SUDDEN_FAILURE_AGE, TrustInput, AgentObservation, MIN_DISTRUST, TrustPlan, ObservedTarget, plan_trust,
 };
 use std::collections::BTreeSet;
 
@@ -15,348 +15,348 @@ const NOW: Timestamp = Timestamp::from_millis(1_000_000);
 ///
 /// All agents check a site at the same time. Sites are checked four seconds apart, with site 0 the
 /// most recent.
-fn input(fails: impl Fn(usize, usize) -> bool) -> Input {
+fn fleet_input(fails: impl Fn(usize, usize) -> bool) -> TrustInput {
     let agents = ["a", "b", "c"];
-    let at = |site: usize| NOW - ms(site as i64 * 4_000);
-    let look = |agent: usize, site: usize| Look {
+    let checked_at = |site: usize| NOW - ms(site as i64 * 4_000);
+    let observation = |agent: usize, site: usize| AgentObservation {
         agent: agents[agent].to_owned(),
-        failing_since: fails(agent, site).then_some(at(site)),
-        well_since: (!fails(agent, site)).then_some(at(site) - ms(60_000)),
-        at: at(site),
+        failing_since: fails(agent, site).then_some(checked_at(site)),
+        healthy_since: (!fails(agent, site)).then_some(checked_at(site) - ms(60_000)),
+        observed_at: checked_at(site),
     };
-    Input {
-        agents: agents.iter().map(|id| trusted(id, &format!("region-{id}"))).collect(),
-        watches: (0..10)
-            .map(|site| Watch {
+    TrustInput {
+        agents: agents.iter().map(|id| trusted_agent(id, &format!("region-{id}"))).collect(),
+        targets: (0..10)
+            .map(|site| ObservedTarget {
                 host: format!("www.site-{site}.example"),
                 network: None,
-                needed: 2,
-                settles_ms: ms(25_000),
-                seats: (0..agents.len()).map(|agent| look(agent, site)).collect(),
+                quorum: 2,
+                peer_wait: ms(25_000),
+                observations: (0..agents.len()).map(|agent| observation(agent, site)).collect(),
             })
             .collect(),
-        open: BTreeSet::new(),
+        open_incidents: BTreeSet::new(),
     }
 }
 
 /// Marks the target as failing since `since`, with the latest check at `observed_at`.
-fn fail(look: &mut Look, since: Timestamp, at: Timestamp) {
-    *look = Look { agent: look.agent.clone(), failing_since: Some(since), well_since: None, at };
+fn set_failing(observation: &mut AgentObservation, since: Timestamp, observed_at: Timestamp) {
+    *observation = AgentObservation { agent: observation.agent.clone(), failing_since: Some(since), healthy_since: None, observed_at };
 }
 
 /// Marks the target as healthy since `since`, with the latest check at `observed_at`.
-fn succeed(look: &mut Look, since: Timestamp, at: Timestamp) {
-    *look = Look { agent: look.agent.clone(), failing_since: None, well_since: Some(since), at };
+fn set_healthy(observation: &mut AgentObservation, since: Timestamp, observed_at: Timestamp) {
+    *observation = AgentObservation { agent: observation.agent.clone(), failing_since: None, healthy_since: Some(since), observed_at };
 }
 
-fn trusted(id: &str, region: &str) -> Agent {
-    Agent { id: id.to_owned(), region_id: region.to_owned(), distrusted_at: None, assigned: true }
+fn trusted_agent(id: &str, region: &str) -> Agent {
+    Agent { id: id.to_owned(), region_id: region.to_owned(), distrusted_at: None, has_assignments: true }
 }
 
 #[test]
-fn an_agent_that_fails_what_others_see_well_loses_its_vote_at_once() {
+fn contradicted_agent_is_distrusted_immediately() {
     // The fault started 9 s ago, so only the three latest observations are failures.
-    let plan = plan(&input(|agent, site| agent == 0 && site < 3), NOW);
-    assert_eq!(plan.lose, ["a"]);
-    assert_eq!(plan.open[0].subject, SubjectKind::Agent);
-    assert_eq!((plan.open[0].contradicted, plan.open[0].compared), (3, 10));
-    assert_eq!(plan.open[0].since, Some(NOW - ms(8_000)));
+    let plan = plan_trust(&fleet_input(|agent, site| agent == 0 && site < 3), NOW);
+    assert_eq!(plan.to_distrust, ["a"]);
+    assert_eq!(plan.incidents_to_open[0].subject, SubjectKind::Agent);
+    assert_eq!((plan.incidents_to_open[0].contradicted, plan.incidents_to_open[0].compared), (3, 10));
+    assert_eq!(plan.incidents_to_open[0].since, Some(NOW - ms(8_000)));
 }
 
 #[test]
-fn what_has_failed_here_for_long_is_no_sudden_break() {
-    let mut blocked = input(|agent, site| agent == 0 && site < 3);
-    for watch in &mut blocked.watches[..3] {
-        watch.seats[0].failing_since = Some(NOW - FRESH_MS - ms(1));
+fn old_failures_do_not_count_as_sudden_fault() {
+    let mut blocked = fleet_input(|agent, site| agent == 0 && site < 3);
+    for target in &mut blocked.targets[..3] {
+        target.observations[0].failing_since = Some(NOW - MAX_SUDDEN_FAILURE_AGE - ms(1));
     }
-    assert!(plan(&blocked, NOW).is_empty());
+    assert!(plan_trust(&blocked, NOW).is_empty());
 }
 
 #[test]
-fn what_everybody_sees_is_nobodys_own_fault() {
-    assert!(plan(&input(|_, _| true), NOW).is_empty());
-    assert!(plan(&input(|agent, _| agent < 2), NOW).is_empty(), "two against one");
-    assert!(plan(&input(|_, _| false), NOW).is_empty());
+fn failures_seen_by_majority_do_not_cause_distrust() {
+    assert!(plan_trust(&fleet_input(|_, _| true), NOW).is_empty());
+    assert!(plan_trust(&fleet_input(|agent, _| agent < 2), NOW).is_empty(), "two against one");
+    assert!(plan_trust(&fleet_input(|_, _| false), NOW).is_empty());
 }
 
 #[test]
-fn an_outage_of_which_others_have_old_looks_is_no_agents_fault() {
+fn stale_peer_observations_do_not_cause_distrust() {
     // Each agent has checked different sites since the outage started, and all of those checks
     // failed.
-    let mut outage = input(|agent, site| site % 3 == agent);
-    for (site, watch) in outage.watches.iter_mut().enumerate() {
-        for (agent, look) in watch.seats.iter_mut().enumerate() {
+    let mut outage = fleet_input(|agent, site| site % 3 == agent);
+    for (site, target) in outage.targets.iter_mut().enumerate() {
+        for (agent, observation) in target.observations.iter_mut().enumerate() {
             match site % 3 == agent {
-                true => fail(look, NOW - ms(1_000), NOW - ms(1_000)),
-                false => succeed(look, NOW - ms(90_000), NOW - ms(40_000)),
+                true => set_failing(observation, NOW - ms(1_000), NOW - ms(1_000)),
+                false => set_healthy(observation, NOW - ms(90_000), NOW - ms(40_000)),
             }
         }
     }
-    assert!(plan(&outage, NOW).is_empty());
+    assert!(plan_trust(&outage, NOW).is_empty());
 }
 
 #[test]
-fn who_looked_before_it_failed_is_no_witness() {
+fn only_peer_checks_after_failure_can_contradict() {
     // Three targets fail together, and agent `a` is the first to check each of them.
-    let mut outage = input(|_, _| false);
-    for (site, watch) in outage.watches.iter_mut().enumerate() {
-        for (agent, look) in watch.seats.iter_mut().enumerate() {
+    let mut outage = fleet_input(|_, _| false);
+    for (site, target) in outage.targets.iter_mut().enumerate() {
+        for (agent, observation) in target.observations.iter_mut().enumerate() {
             match agent == 0 && site < 3 {
-                true => fail(look, NOW - ms(10_000), NOW - ms(10_000)),
-                false => succeed(look, NOW - ms(90_000), NOW - ms(30_000)),
+                true => set_failing(observation, NOW - ms(10_000), NOW - ms(10_000)),
+                false => set_healthy(observation, NOW - ms(90_000), NOW - ms(30_000)),
             }
         }
     }
-    assert!(plan(&outage, NOW).is_empty());
+    assert!(plan_trust(&outage, NOW).is_empty());
 
     // Agent `a` is only at fault once its peers have checked the targets again and found them
     // healthy.
-    let mut fault = outage.clone();
-    for watch in &mut fault.watches[..3] {
-        watch.seats[1].at = NOW - ms(9_000);
+    let mut one_peer = outage.clone();
+    for target in &mut one_peer.targets[..3] {
+        target.observations[1].observed_at = NOW - ms(9_000);
     }
     // One peer isn't enough, because agent `c` could still fail and complete the quorum of two.
-    assert!(plan(&fault, NOW).is_empty());
-    let mut all = fault.clone();
-    all.watches[..3].iter_mut().for_each(|watch| watch.seats[2].at = NOW - ms(8_000));
-    assert_eq!(plan(&all, NOW).lose, ["a"]);
+    assert!(plan_trust(&one_peer, NOW).is_empty());
+    let mut both_peers = one_peer.clone();
+    both_peers.targets[..3].iter_mut().for_each(|target| target.observations[2].observed_at = NOW - ms(8_000));
+    assert_eq!(plan_trust(&both_peers, NOW).to_distrust, ["a"]);
 
     // The wait for the remaining peer has a timeout, and is skipped with a quorum of one.
-    let mut late = fault.clone();
-    late.watches[..3].iter_mut().for_each(|watch| watch.settles_ms = ms(9_999));
-    assert_eq!(plan(&late, NOW).lose, ["a"]);
-    let mut any = fault.clone();
-    any.watches[..3].iter_mut().for_each(|watch| watch.needed = 1);
-    assert_eq!(plan(&any, NOW).lose, ["a"]);
+    let mut timed_out = one_peer.clone();
+    timed_out.targets[..3].iter_mut().for_each(|target| target.peer_wait = ms(9_999));
+    assert_eq!(plan_trust(&timed_out, NOW).to_distrust, ["a"]);
+    let mut quorum_of_one = one_peer.clone();
+    quorum_of_one.targets[..3].iter_mut().for_each(|target| target.quorum = 1);
+    assert_eq!(plan_trust(&quorum_of_one, NOW).to_distrust, ["a"]);
 
     // If a peer sees the same failures, no agent is distrusted.
-    for watch in &mut outage.watches[..3] {
-        fail(&mut watch.seats[1], NOW - ms(9_000), NOW - ms(9_000));
+    for target in &mut outage.targets[..3] {
+        set_failing(&mut target.observations[1], NOW - ms(9_000), NOW - ms(9_000));
     }
-    assert!(plan(&outage, NOW).is_empty());
+    assert!(plan_trust(&outage, NOW).is_empty());
 }
 
 #[test]
-fn who_looks_last_when_an_outage_ends_is_not_at_fault() {
+fn last_agent_to_see_recovery_stays_trusted() {
     // Three targets failed everywhere for a minute, and every agent except `a` has since seen them
     // recover.
-    let mut over = input(|_, _| false);
-    for watch in &mut over.watches[..3] {
-        fail(&mut watch.seats[0], NOW - ms(60_000), NOW - ms(9_000));
-        succeed(&mut watch.seats[1], NOW - ms(6_000), NOW - ms(6_000));
-        succeed(&mut watch.seats[2], NOW - ms(3_000), NOW - ms(3_000));
+    let mut recovering = fleet_input(|_, _| false);
+    for target in &mut recovering.targets[..3] {
+        set_failing(&mut target.observations[0], NOW - ms(60_000), NOW - ms(9_000));
+        set_healthy(&mut target.observations[1], NOW - ms(6_000), NOW - ms(6_000));
+        set_healthy(&mut target.observations[2], NOW - ms(3_000), NOW - ms(3_000));
     }
-    assert!(plan(&over, NOW).is_empty());
+    assert!(plan_trust(&recovering, NOW).is_empty());
 
     // Agent `a` checks again and still fails.
-    for watch in &mut over.watches[..3] {
-        fail(&mut watch.seats[0], NOW - ms(60_000), NOW - ms(2_000));
+    for target in &mut recovering.targets[..3] {
+        set_failing(&mut target.observations[0], NOW - ms(60_000), NOW - ms(2_000));
     }
-    assert_eq!(plan(&over, NOW).lose, ["a"]);
+    assert_eq!(plan_trust(&recovering, NOW).to_distrust, ["a"]);
 
     // The peers' successful confirmation checks still contradict the failure after they check
     // again.
-    for watch in &mut over.watches[..3] {
-        fail(&mut watch.seats[0], NOW - ms(9_000), NOW - ms(9_000));
-        succeed(&mut watch.seats[1], NOW - ms(8_000), NOW - ms(1_000));
-        succeed(&mut watch.seats[2], NOW - ms(8_000), NOW - ms(1_000));
+    for target in &mut recovering.targets[..3] {
+        set_failing(&mut target.observations[0], NOW - ms(9_000), NOW - ms(9_000));
+        set_healthy(&mut target.observations[1], NOW - ms(8_000), NOW - ms(1_000));
+        set_healthy(&mut target.observations[2], NOW - ms(8_000), NOW - ms(1_000));
     }
-    assert_eq!(plan(&over, NOW).lose, ["a"]);
+    assert_eq!(plan_trust(&recovering, NOW).to_distrust, ["a"]);
 }
 
 #[test]
-fn one_region_that_is_well_does_not_take_the_votes_of_a_quorum() {
+fn one_healthy_region_cannot_override_failing_quorum() {
     // Two of three regions are failing, and agent `a` was distrusted before `b` had checked.
-    let mut outage = input(|agent, _| agent < 2);
-    outage.agents[0].distrusted_at = Some(NOW - MIN_DISTRUST_MS);
-    outage.open.insert((SubjectKind::Agent, "a".to_owned()));
-    let said = plan(&outage, NOW);
-    assert_eq!((said.lose.len(), said.regain), (0, vec!["a".to_owned()]));
+    let mut outage = fleet_input(|agent, _| agent < 2);
+    outage.agents[0].distrusted_at = Some(NOW - MIN_DISTRUST);
+    outage.open_incidents.insert((SubjectKind::Agent, "a".to_owned()));
+    let changes = plan_trust(&outage, NOW);
+    assert_eq!((changes.to_distrust.len(), changes.to_trust), (0, vec!["a".to_owned()]));
 
     // If agent `a` was failing much earlier, its failures no longer corroborate those of `b`.
-    for watch in &mut outage.watches {
-        watch.seats[0].failing_since = Some(watch.seats[1].at - watch.settles_ms - ms(1));
+    for target in &mut outage.targets {
+        target.observations[0].failing_since = Some(target.observations[1].observed_at - target.peer_wait - ms(1));
     }
-    assert_eq!(plan(&outage, NOW).lose, ["b"]);
+    assert_eq!(plan_trust(&outage, NOW).to_distrust, ["b"]);
 }
 
 #[test]
-fn as_many_as_the_policy_asks_for_are_believed() {
-    let mut two_of_five = input(|agent, _| agent < 2);
+fn agents_that_reach_quorum_stay_trusted() {
+    let mut two_of_five = fleet_input(|agent, _| agent < 2);
     for agent in ["d", "e"] {
-        two_of_five.agents.push(trusted(agent, agent));
-        for watch in &mut two_of_five.watches {
-            watch.seats.push(Look { agent: agent.to_owned(), ..watch.seats[2].clone() });
+        two_of_five.agents.push(trusted_agent(agent, agent));
+        for target in &mut two_of_five.targets {
+            target.observations.push(AgentObservation { agent: agent.to_owned(), ..target.observations[2].clone() });
         }
     }
-    assert!(plan(&two_of_five, NOW).is_empty());
-    two_of_five.watches.iter_mut().for_each(|watch| watch.needed = 3);
-    assert_eq!(plan(&two_of_five, NOW).lose, ["a", "b"]);
+    assert!(plan_trust(&two_of_five, NOW).is_empty());
+    two_of_five.targets.iter_mut().for_each(|target| target.quorum = 3);
+    assert_eq!(plan_trust(&two_of_five, NOW).to_distrust, ["a", "b"]);
 }
 
 #[test]
-fn who_looks_last_is_not_at_fault_where_some_were_well_all_along() {
+fn last_agent_to_see_regional_recovery_stays_trusted() {
     // Three targets failed for two of the three agents for a minute, and agent `b` hasn't checked
     // again yet.
-    let mut over = input(|_, _| false);
-    for watch in &mut over.watches[..3] {
-        succeed(&mut watch.seats[0], NOW - ms(3_000), NOW - ms(3_000));
-        fail(&mut watch.seats[1], NOW - ms(60_000), NOW - ms(9_000));
-        succeed(&mut watch.seats[2], NOW - ms(90_000), NOW - ms(2_000));
+    let mut recovering = fleet_input(|_, _| false);
+    for target in &mut recovering.targets[..3] {
+        set_healthy(&mut target.observations[0], NOW - ms(3_000), NOW - ms(3_000));
+        set_failing(&mut target.observations[1], NOW - ms(60_000), NOW - ms(9_000));
+        set_healthy(&mut target.observations[2], NOW - ms(90_000), NOW - ms(2_000));
     }
-    assert!(plan(&over, NOW).is_empty());
+    assert!(plan_trust(&recovering, NOW).is_empty());
 }
 
 #[test]
-fn who_is_at_fault_says_nothing_about_the_others() {
+fn distrusted_agent_does_not_shield_other_agents() {
     // Agent `a` develops a fault. Agent `c` is already distrusted, and has long been failing every
     // check.
-    let mut broken = input(|agent, site| agent == 2 || (agent == 0 && site < 3));
+    let mut broken = fleet_input(|agent, site| agent == 2 || (agent == 0 && site < 3));
     broken.agents[2].distrusted_at = Some(NOW - ms(1_000));
-    broken.open.insert((SubjectKind::Agent, "c".to_owned()));
-    for watch in &mut broken.watches {
-        watch.seats[2].failing_since = Some(NOW - ms(600_000));
+    broken.open_incidents.insert((SubjectKind::Agent, "c".to_owned()));
+    for target in &mut broken.targets {
+        target.observations[2].failing_since = Some(NOW - ms(600_000));
     }
 
-    let mut many = broken.watches.clone();
+    let mut extra_targets = broken.targets.clone();
     // Give agent `c` more targets than agent `b`.
-    for (number, watch) in many.iter_mut().enumerate() {
-        watch.host = format!("www.other-{number}.example");
-        watch.seats.retain(|look| look.agent == "c");
-        watch.seats[0].at = NOW - ms(1_000);
+    for (number, target) in extra_targets.iter_mut().enumerate() {
+        target.host = format!("www.other-{number}.example");
+        target.observations.retain(|observation| observation.agent == "c");
+        target.observations[0].observed_at = NOW - ms(1_000);
     }
-    broken.watches.extend(many);
-    assert_eq!(plan(&broken, NOW).lose, ["a"]);
+    broken.targets.extend(extra_targets);
+    assert_eq!(plan_trust(&broken, NOW).to_distrust, ["a"]);
 }
 
 #[test]
-fn trust_comes_back_to_who_watches_little_or_is_blocked_here_and_there() {
-    let lost = NOW - MIN_DISTRUST_MS;
-    let distrusted = |mut input: Input| {
-        input.agents[0].distrusted_at = Some(lost);
-        input.open.insert((SubjectKind::Agent, "a".to_owned()));
+fn trust_returns_despite_few_shared_or_blocked_targets() {
+    let distrusted_at = NOW - MIN_DISTRUST;
+    let with_distrust = |mut input: TrustInput| {
+        input.agents[0].distrusted_at = Some(distrusted_at);
+        input.open_incidents.insert((SubjectKind::Agent, "a".to_owned()));
         input
     };
 
     // Only two of the agent's ten targets are checked by peers, and both are healthy again.
-    let mut alone = distrusted(input(|_, _| false));
-    for watch in &mut alone.watches[2..] {
-        watch.seats.truncate(1);
+    let mut few_shared = with_distrust(fleet_input(|_, _| false));
+    for target in &mut few_shared.targets[2..] {
+        target.observations.truncate(1);
     }
-    assert_eq!(plan(&alone, NOW).regain, ["a"]);
+    assert_eq!(plan_trust(&few_shared, NOW).to_trust, ["a"]);
 
     // Four of the ten targets were blocking the agent long before its fault.
-    let mut blocked = distrusted(input(|agent, site| agent == 0 && site < 4));
-    for watch in &mut blocked.watches[..4] {
-        watch.seats[0].failing_since = Some(lost - ms(3_600_000));
+    let mut blocked = with_distrust(fleet_input(|agent, site| agent == 0 && site < 4));
+    for target in &mut blocked.targets[..4] {
+        target.observations[0].failing_since = Some(distrusted_at - ms(3_600_000));
     }
-    assert_eq!(plan(&blocked, NOW).regain, ["a"]);
-    let recent = distrusted(input(|agent, site| agent == 0 && site < 4));
-    assert!(plan(&recent, NOW).regain.is_empty(), "these came with the fault");
+    assert_eq!(plan_trust(&blocked, NOW).to_trust, ["a"]);
+    let recent = with_distrust(fleet_input(|agent, site| agent == 0 && site < 4));
+    assert!(plan_trust(&recent, NOW).to_trust.is_empty(), "these came with the fault");
 }
 
 #[test]
-fn related_or_few_targets_are_no_fault_of_the_agent() {
-    assert!(plan(&input(|agent, site| agent == 0 && site < 2), NOW).is_empty());
+fn few_or_related_failures_do_not_cause_distrust() {
+    assert!(plan_trust(&fleet_input(|agent, site| agent == 0 && site < 2), NOW).is_empty());
 
-    let mut provider = input(|agent, site| agent == 0 && site < 6);
-    for watch in &mut provider.watches[..6] {
-        watch.network = Some("192.0.2.0/24".to_owned());
+    let mut same_network = fleet_input(|agent, site| agent == 0 && site < 6);
+    for target in &mut same_network.targets[..6] {
+        target.network = Some("192.0.2.0/24".to_owned());
     }
-    assert!(plan(&provider, NOW).is_empty(), "one network");
+    assert!(plan_trust(&same_network, NOW).is_empty(), "one network");
 
-    let mut site = input(|agent, site| agent == 0 && site < 6);
-    for (index, watch) in site.watches[..6].iter_mut().enumerate() {
-        watch.host = format!("host-{index}.shop.example");
+    let mut site = fleet_input(|agent, site| agent == 0 && site < 6);
+    for (index, target) in site.targets[..6].iter_mut().enumerate() {
+        target.host = format!("host-{index}.shop.example");
     }
-    assert!(plan(&site, NOW).is_empty(), "one site");
+    assert!(plan_trust(&site, NOW).is_empty(), "one site");
 }
 
 #[test]
-fn where_all_is_of_one_site_names_in_networks_of_their_own_are_unrelated() {
-    let of_one_site = |network: fn(usize) -> Option<String>| {
-        let mut site = input(|agent, _| agent == 0);
-        for (index, watch) in site.watches.iter_mut().enumerate() {
-            watch.host = format!("host-{index}.shop.co.uk");
-            watch.network = network(index);
+fn single_domain_hosts_in_distinct_networks_are_unrelated() {
+    let plan_single_domain = |network: fn(usize) -> Option<String>| {
+        let mut input = fleet_input(|agent, _| agent == 0);
+        for (index, target) in input.targets.iter_mut().enumerate() {
+            target.host = format!("host-{index}.shop.co.uk");
+            target.network = network(index);
         }
-        plan(&site, NOW)
+        plan_trust(&input, NOW)
     };
-    let apart = of_one_site(|index| Some(format!("192.0.{index}.0/24")));
-    assert_eq!((&apart.lose, apart.open[0].unrelated), (&vec!["a".to_owned()], 10));
-    assert!(of_one_site(|_| Some("192.0.2.0/24".to_owned())).is_empty(), "one network");
-    assert!(of_one_site(|_| None).is_empty(), "nobody knows where they are");
+    let distinct_networks = plan_single_domain(|index| Some(format!("192.0.{index}.0/24")));
+    assert_eq!((&distinct_networks.to_distrust, distinct_networks.incidents_to_open[0].unrelated), (&vec!["a".to_owned()], 10));
+    assert!(plan_single_domain(|_| Some("192.0.2.0/24".to_owned())).is_empty(), "one network");
+    assert!(plan_single_domain(|_| None).is_empty(), "nobody knows where they are");
 }
 
 #[test]
-fn names_below_one_public_suffix_are_sites_of_their_own() {
-    let mut sites = input(|agent, site| agent == 0 && site < 3);
-    for (index, watch) in sites.watches.iter_mut().enumerate() {
-        watch.host = format!("www.shop-{index}.co.uk");
+fn domains_under_same_public_suffix_are_unrelated() {
+    let mut sites = fleet_input(|agent, site| agent == 0 && site < 3);
+    for (index, target) in sites.targets.iter_mut().enumerate() {
+        target.host = format!("www.shop-{index}.co.uk");
     }
-    assert_eq!(plan(&sites, NOW).lose, ["a"]);
+    assert_eq!(plan_trust(&sites, NOW).to_distrust, ["a"]);
 }
 
 #[test]
-fn trust_comes_back_on_evidence_only() {
-    let lost = NOW - MIN_DISTRUST_MS;
-    let mut broken = input(|agent, _| agent == 0);
-    broken.agents[0].distrusted_at = Some(lost);
-    broken.open.insert((SubjectKind::Agent, "a".to_owned()));
-    assert!(plan(&broken, NOW).is_empty());
+fn restoring_trust_requires_new_healthy_results() {
+    let distrusted_at = NOW - MIN_DISTRUST;
+    let mut broken = fleet_input(|agent, _| agent == 0);
+    broken.agents[0].distrusted_at = Some(distrusted_at);
+    broken.open_incidents.insert((SubjectKind::Agent, "a".to_owned()));
+    assert!(plan_trust(&broken, NOW).is_empty());
 
-    let mut well = input(|agent, site| agent == 0 && site < 2);
-    well.agents.clone_from(&broken.agents);
-    well.open.clone_from(&broken.open);
-    let healed = plan(&well, NOW);
-    assert_eq!((healed.regain.len(), healed.close.len()), (1, 1));
-    well.agents[0].distrusted_at = Some(lost + ms(1));
-    assert!(plan(&well, NOW).is_empty(), "not so fast");
+    let mut healthy = fleet_input(|agent, site| agent == 0 && site < 2);
+    healthy.agents.clone_from(&broken.agents);
+    healthy.open_incidents.clone_from(&broken.open_incidents);
+    let recovered = plan_trust(&healthy, NOW);
+    assert_eq!((recovered.to_trust.len(), recovered.incidents_to_resolve.len()), (1, 1));
+    healthy.agents[0].distrusted_at = Some(distrusted_at + ms(1));
+    assert!(plan_trust(&healthy, NOW).is_empty(), "not so fast");
 
     // Old observations, missing observations and agreement with another faulty agent are not
     // evidence of recovery.
-    let mut slow = input(|agent, site| agent == 0 && site < 1);
-    slow.agents.clone_from(&broken.agents);
-    slow.open.clone_from(&broken.open);
-    for watch in &mut slow.watches[1..] {
-        watch.seats[0].at = lost - ms(1);
+    let mut stale = fleet_input(|agent, site| agent == 0 && site < 1);
+    stale.agents.clone_from(&broken.agents);
+    stale.open_incidents.clone_from(&broken.open_incidents);
+    for target in &mut stale.targets[1..] {
+        target.observations[0].observed_at = distrusted_at - ms(1);
     }
-    assert!(plan(&slow, NOW).is_empty());
-    let silent = Input { watches: Vec::new(), ..broken.clone() };
-    assert!(plan(&silent, NOW).is_empty());
+    assert!(plan_trust(&stale, NOW).is_empty());
+    let silent = TrustInput { targets: Vec::new(), ..broken.clone() };
+    assert!(plan_trust(&silent, NOW).is_empty());
 
-    let mut both = input(|agent, _| agent < 2);
-    both.agents.clone_from(&broken.agents);
-    both.open.clone_from(&broken.open);
-    for watch in &mut both.watches {
-        watch.seats[0].failing_since = Some(NOW - ms(600_000));
+    let mut two_faulty = fleet_input(|agent, _| agent < 2);
+    two_faulty.agents.clone_from(&broken.agents);
+    two_faulty.open_incidents.clone_from(&broken.open_incidents);
+    for target in &mut two_faulty.targets {
+        target.observations[0].failing_since = Some(NOW - ms(600_000));
     }
-    assert!(!plan(&both, NOW).regain.contains(&"a".to_owned()));
+    assert!(!plan_trust(&two_faulty, NOW).to_trust.contains(&"a".to_owned()));
 
     let mut idle = silent;
-    idle.agents[0].assigned = false;
-    assert_eq!(plan(&idle, NOW).regain, ["a"], "it watches nothing any more");
+    idle.agents[0].has_assignments = false;
+    assert_eq!(plan_trust(&idle, NOW).to_trust, ["a"], "it watches nothing any more");
 }
 
 #[test]
-fn a_region_whose_agents_broke_together_is_one_incident() {
-    let mut both = input(|agent, site| agent == 0 && site % 2 == 0);
-    let mut second = input(|agent, _| agent == 0).watches;
-    for watch in &mut second {
-        watch.seats[0].agent = "a2".to_owned();
+fn agents_failing_together_open_one_region_incident() {
+    let mut input = fleet_input(|agent, site| agent == 0 && site % 2 == 0);
+    let mut second_agent_targets = fleet_input(|agent, _| agent == 0).targets;
+    for target in &mut second_agent_targets {
+        target.observations[0].agent = "a2".to_owned();
     }
-    both.watches.retain(|watch| watch.seats[0].failing_since.is_some());
-    both.watches.extend(second);
-    both.agents.push(trusted("a2", "region-a"));
+    input.targets.retain(|target| target.observations[0].failing_since.is_some());
+    input.targets.extend(second_agent_targets);
+    input.agents.push(trusted_agent("a2", "region-a"));
 
-    let subjects = |plan: Plan| plan.open.iter().map(|f| f.subject).collect::<Vec<_>>();
-    let together = plan(&both, NOW);
-    assert_eq!(together.lose, ["a", "a2"]);
-    assert_eq!(subjects(together), [SubjectKind::Region]);
+    let subjects = |plan: TrustPlan| plan.incidents_to_open.iter().map(|fault| fault.subject).collect::<Vec<_>>();
+    let simultaneous = plan_trust(&input, NOW);
+    assert_eq!(simultaneous.to_distrust, ["a", "a2"]);
+    assert_eq!(subjects(simultaneous), [SubjectKind::Region]);
 
-    both.agents[0].distrusted_at = Some(NOW - ms(5_000));
-    both.open.insert((SubjectKind::Agent, "a".to_owned()));
-    let later = plan(&both, NOW);
-    assert!(later.close.is_empty(), "what is told of an agent stays the agent's");
-    assert_eq!(subjects(later), [SubjectKind::Agent]);
+    input.agents[0].distrusted_at = Some(NOW - ms(5_000));
+    input.open_incidents.insert((SubjectKind::Agent, "a".to_owned()));
+    let staggered = plan_trust(&input, NOW);
+    assert!(staggered.incidents_to_resolve.is_empty(), "what is told of an agent stays the agent's");
+    assert_eq!(subjects(staggered), [SubjectKind::Agent]);
 }

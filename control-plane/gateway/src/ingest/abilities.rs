@@ -3,7 +3,7 @@
 //! An assignment's first results determine whether its region gets a vote. This module also detects
 //! when an agent starts or stops rejecting a monitor.
 
-use hyperverge_control_core::correlation::{CheckReport, shows_ability};
+use hyperverge_control_core::correlation::{CheckReport, can_check_target};
 use hyperverge_control_core::ids::MonitorId;
 use hyperverge_control_core::time::Timestamp;
 use hyperverge_control_store::assignments::HeldAssignment;
@@ -36,7 +36,7 @@ impl NewAbilities {
     }
 
     pub(super) fn add(&mut self, key: (MonitorId, i64), check: &CheckReport) {
-        let is_able = shows_ability(check.outcome, check.reason.as_deref());
+        let is_able = can_check_target(check.outcome, check.reason.as_deref());
         let is_refusal = matches!(check.outcome, Outcome::Policy | Outcome::Unsupported);
         match (is_able, self.refused.get(&key)) {
             (Some(false), None | Some(false)) if is_refusal => {

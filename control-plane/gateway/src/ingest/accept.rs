@@ -6,8 +6,8 @@ use super::reports::GroupReports;
 use super::sealed::Sealed;
 use hyperverge_control_core::correlation::SlotReport;
 use hyperverge_control_core::ids::{BootId, ConfirmationId};
-use hyperverge_control_core::record::LATE_AFTER_MS;
-use hyperverge_control_core::results::{ConfirmationOrder, NewMissed, NewResult, RowValidator};
+use hyperverge_control_core::record::LATE_RESULT_THRESHOLD;
+use hyperverge_control_core::results::{ConfirmationOrder, NewMissedRange, NewResult, RowValidator};
 use hyperverge_control_core::time::Timestamp;
 use hyperverge_control_store::assignments::{self, HeldAssignment};
 use hyperverge_control_store::{StoreError, Tx, confirmations, votes};
@@ -16,7 +16,7 @@ use std::collections::{BTreeMap, BTreeSet};
 
 pub(super) struct AcceptedRows {
     pub(super) rows: Vec<NewResult>,
-    pub(super) missed: Vec<NewMissed>,
+    pub(super) missed: Vec<NewMissedRange>,
     pub(super) refused: i64,
 }
 
@@ -40,16 +40,16 @@ pub(super) async fn accept(
     let mut first = None;
     accepted.rows.reserve(batch.rows.len());
     for row in redacted(tx, sealed).await?.iter() {
-        let dated = dating.map(|boot| boot.date(row, &validator));
-        match validator.row(dated.as_ref().unwrap_or(row)) {
+        let dated = dating.map(|boot| boot.resolve_times(row, &validator));
+        match validator.validate_row(dated.as_ref().unwrap_or(row)) {
             Ok(fit) => {
                 if let Some(SlotReport::Check(check)) = &fit.report {
                     abilities.add((fit.row.monitor_id, fit.row.revision), check);
-                    if dated.is_some() || now - fit.row.ended_us.to_millis() > LATE_AFTER_MS {
+                    if dated.is_some() || now - fit.row.ended.to_millis() > LATE_RESULT_THRESHOLD {
                         reports.add_late(source, fit.row.monitor_id, check.started_at);
                     }
                 }
-                let report = fit.report.filter(|it| !it.is_history(now));
+                let report = fit.report.filter(|it| !it.is_too_old(now));
                 reports.add(source, fit.row.monitor_id, fit.row.revision, report);
                 accepted.rows.push(fit.row);
             }
@@ -63,9 +63,9 @@ pub(super) async fn accept(
     // Skip the missed ranges of an undated batch, because they have no timestamps. The verdict
     // history treats their slots as unknown anyway.
     for range in batch.missed.iter().filter(|_| dating.is_none()) {
-        match validator.missed(range) {
+        match validator.validate_missed(range) {
             Ok(fit) => {
-                if let Some(due_at) = fit.due_at.filter(|at| now - *at > LATE_AFTER_MS) {
+                if let Some(due_at) = fit.due_at.filter(|at| now - *at > LATE_RESULT_THRESHOLD) {
                     reports.add_late(source, fit.range.monitor_id, due_at);
                 }
                 reports.add(source, fit.range.monitor_id, fit.range.revision, fit.report);

@@ -34,7 +34,7 @@ pub(super) async fn lock_changing(
         for (&(monitor_id, revision), reports) in reported {
             let Some(outage) = lasting.remove(&monitor_id) else { continue };
             if let Some(counted) =
-                outage.repeat((region_id, revision), stored.get(&monitor_id), reports, now)
+                outage.apply_repeated_reports((region_id, revision), stored.get(&monitor_id), reports, now)
             {
                 let (place, both) =
                     (Place { monitor_id, region_id }, stored.remove(&monitor_id).zip(counted.row));

@@ -38,7 +38,7 @@ mod write;
 use crate::limits::{INGEST_QUEUE_BATCHES, INGEST_RETRY_AFTER};
 use ed25519_dalek::VerifyingKey;
 use futures_util::future::BoxFuture;
-use hyperverge_control_core::results::Boot;
+use hyperverge_control_core::results::HostBoot;
 use hyperverge_control_services::shared::Shared;
 use hyperverge_protocol::wire::{
     BatchAcknowledged, Envelope, Lane, Refusal, RefusalCode, control_frame::Body,
@@ -59,7 +59,7 @@ pub struct Source {
     pub agent_id: String,
     pub region_id: RegionId,
     pub public_key: VerifyingKey,
-    pub boot: Option<Boot>,
+    pub boot: Option<HostBoot>,
     /// The session in which the batch arrived.
     pub session_id: Option<AgentSessionId>,
 }

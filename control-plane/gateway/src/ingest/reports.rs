@@ -5,8 +5,8 @@
 //! monitors are evaluated. They are locked in ID order to avoid deadlocks.
 
 use super::{Source, lasting};
-use hyperverge_control_core::correlation::{CheckReport, Newest, SlotReport};
-use hyperverge_control_core::evaluation::{Outdated, RegionReports, WatchedMonitor, evaluate};
+use hyperverge_control_core::correlation::{CheckReport, LatestCheck, SlotReport};
+use hyperverge_control_core::evaluation::{OutdatedHistory, RegionReports, MonitorWithRegions, evaluate};
 use hyperverge_control_core::ids::{ConfirmationId, MonitorId, OrganisationId, RegionId};
 use hyperverge_control_core::time::{TimeDelta, Timestamp};
 use hyperverge_control_services::evaluation::confirm::{self, Confirmed};
@@ -32,12 +32,12 @@ pub(super) struct GroupReports {
     /// Results of confirmation checks, keyed by organisation ID, round ID and region ID.
     answers: BTreeMap<OrganisationId, BTreeMap<ConfirmationId, BTreeMap<RegionId, Answer>>>,
     /// The latest check stored before each monitor's first non-routine report.
-    newest: BTreeMap<Place, BTreeMap<Question, Newest>>,
+    newest: BTreeMap<Place, BTreeMap<Question, LatestCheck>>,
     /// Monitors already handled by `load_previous_checks`. A second lookup could return the very
     /// results that are awaiting evaluation.
     asked: BTreeSet<(Place, MonitorId)>,
     /// History invalidated by late reports, keyed by organisation ID and then by monitor ID.
-    late: BTreeMap<OrganisationId, BTreeMap<MonitorId, Outdated>>,
+    late: BTreeMap<OrganisationId, BTreeMap<MonitorId, OutdatedHistory>>,
     /// Results retained for trace export.
     pub(super) checks: StoredChecks,
 }
@@ -57,7 +57,7 @@ impl GroupReports {
         let Some(report) = report else { return };
         let place = (source.organisation_id, source.region_id);
 
-        if !report.is_plain() {
+        if !report.is_routine() {
             let eventful = self.eventful.entry(place).or_default();
             eventful.insert(monitor_id, source.agent_id.clone());
         }
@@ -80,7 +80,7 @@ impl GroupReports {
     /// at `from`.
     pub(super) fn add_late(&mut self, source: &Source, monitor_id: MonitorId, from: Timestamp) {
         let monitors = self.late.entry(source.organisation_id).or_default();
-        let known = monitors.entry(monitor_id).or_insert(Outdated { from, is_late: true });
+        let known = monitors.entry(monitor_id).or_insert(OutdatedHistory { from, is_late: true });
         known.from = known.from.min(from);
     }
 
@@ -140,9 +140,9 @@ impl GroupReports {
                 for one in &mut monitors {
                     let reports = self.take(organisation_id, &one.snapshot.monitor);
                     one.changes = evaluate(&mut one.snapshot, &reports, group_wait_ms, now);
-                    if let Some(changed) = one.changes.outdated {
-                        one.changes.outdated =
-                            changed.and(late.remove(&one.snapshot.state.monitor_id));
+                    if let Some(changed) = one.changes.outdated_history {
+                        one.changes.outdated_history =
+                            changed.merge(late.remove(&one.snapshot.state.monitor_id));
                     }
                 }
                 summary.add(
@@ -199,10 +199,10 @@ impl GroupReports {
     fn take(
         &mut self,
         organisation_id: OrganisationId,
-        monitor: &WatchedMonitor,
+        monitor: &MonitorWithRegions,
     ) -> Vec<RegionReports> {
         let question = (monitor.monitor_id, monitor.revision);
-        let regions = monitor.seats.iter().filter_map(|seat| seat.region_id);
+        let regions = monitor.regions.iter().filter_map(|seat| seat.region_id);
         let reports = regions.filter_map(|region_id| {
             let place = (organisation_id, region_id);
             let newest = self.newest.get(&place);
@@ -210,7 +210,7 @@ impl GroupReports {
             Some(RegionReports {
                 region_id,
                 reports: self.by_place.get_mut(&place)?.remove(&question)?,
-                newest_before: newest.and_then(|all| all.get(&question)).copied(),
+                previous_check: newest.and_then(|all| all.get(&question)).copied(),
                 failing_agent: eventful.and_then(|all| all.get(&monitor.monitor_id)).cloned(),
             })
         });

@@ -1,7 +1,7 @@
 //! Verifies the signature, contents and size of a batch envelope.
 
 use super::{IngestRefusal, Source};
-use hyperverge_control_core::results::Boot;
+use hyperverge_control_core::results::HostBoot;
 use hyperverge_protocol::envelope::{self, Purpose};
 use hyperverge_protocol::limits::{MAX_BATCH_BYTES, MAX_BATCH_ROWS};
 use hyperverge_protocol::wire::{Envelope, Lane, RefusalCode, ResultBatch};
@@ -61,7 +61,7 @@ impl Sealed {
     /// Returns the boot whose clock offset is used to timestamp an undated batch.
     ///
     /// Returns `None` if the batch is already dated or comes from an earlier boot.
-    pub(super) fn dating_boot(&self) -> Option<Boot> {
+    pub(super) fn dating_boot(&self) -> Option<HostBoot> {
         self.source
             .boot
             .filter(|boot| self.batch.undated && boot.id.as_bytes()[..] == self.batch.boot_id[..])

@@ -5,7 +5,7 @@ use super::accept::accept;
 use super::reports::GroupReports;
 use super::sealed::Sealed;
 use hyperverge_control_core::ids::{MonitorId, OrganisationId, RegionId};
-use hyperverge_control_core::results::SKEW_MS;
+use hyperverge_control_core::results::MAX_CLOCK_SKEW;
 use hyperverge_control_core::time::Timestamp;
 use hyperverge_control_store::agents::{self, Batch};
 use hyperverge_control_store::assignments::{self, HeldAssignment};
@@ -30,7 +30,7 @@ pub(super) async fn batches(
         return Ok(Vec::new());
     }
 
-    let latest = now.saturating_add(SKEW_MS);
+    let latest = now.saturating_add(MAX_CLOCK_SKEW);
     let (mut held, mut accepted) = (read_assignments(tx, new).await?, Vec::new());
     for &(sealed, content_version) in new {
         let source = &sealed.source;

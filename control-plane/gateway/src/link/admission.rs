@@ -7,7 +7,7 @@ use ed25519_dalek::VerifyingKey;
 use hyperverge_control_base::clock;
 use hyperverge_control_base::keys::KeyKind;
 use hyperverge_control_core::ids::AgentSessionId;
-use hyperverge_control_core::results::Boot;
+use hyperverge_control_core::results::HostBoot;
 use hyperverge_control_core::time::Timestamp;
 use hyperverge_control_services::shared::Shared;
 use hyperverge_control_store::agents::{self, Agent, AgentState, LaneMark};
@@ -18,7 +18,7 @@ use uuid::Uuid;
 /// An agent whose new session has been recorded in the database.
 #[derive(Debug)]
 pub(super) struct Admitted {
-    pub(super) boot: Option<Boot>,
+    pub(super) boot: Option<HostBoot>,
     pub(super) agent: Agent,
     pub(super) session_id: AgentSessionId,
     /// The next expected batch number for each lane.

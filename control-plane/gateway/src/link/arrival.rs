@@ -15,7 +15,7 @@ use crate::limits::{FAREWELL, FIRST_FRAME, HEARTBEAT_INTERVAL};
 use ed25519_dalek::VerifyingKey;
 use hyperverge_control_base::clock;
 use hyperverge_control_base::keys::KeyKind;
-use hyperverge_control_core::results::Boot;
+use hyperverge_control_core::results::HostBoot;
 use hyperverge_control_services::metrics::labels::Enrolment;
 use hyperverge_control_store::agents::Agent;
 use hyperverge_logging::{debug, info};
@@ -184,7 +184,7 @@ async fn admit(gateway: &Gateway, key: &VerifyingKey, hello: &Hello) -> Result<A
     }
 
     // Read the clock first, because admission may block on the database.
-    let boot = Boot::of(hello, gateway.clock.now_ms());
+    let boot = HostBoot::from_hello(hello, gateway.clock.now_ms());
     let admitted = admission::admit(&gateway.shared, key, hello).await?.map_err(End::Refused)?;
     Ok(Admitted { boot, ..admitted })
 }

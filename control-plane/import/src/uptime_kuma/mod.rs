@@ -15,7 +15,7 @@ use super::imported::{Imported, slug, title};
 use super::loose;
 use super::resource::{Group, Part, StatusPage};
 use anyhow::{Context, Result};
-use hyperverge_control_core::status_page::{PARTS, TITLE_CHARS};
+use hyperverge_control_core::status_page::{MAX_COMPONENTS, MAX_TITLE_CHARS};
 use notification::Channels;
 use serde::Deserialize;
 use serde_json::{Value, json};
@@ -146,8 +146,8 @@ fn status_page(page: Page, names: &Names) -> StatusPage {
     // `apply` reports that the limit was exceeded.
     let mut taken = crate::name::UniqueNames::default();
     let mut part = |id: &String| {
-        let (title, monitor) = names.get(id).filter(|_| taken.count() <= PARTS)?;
-        let title: String = title.chars().take(TITLE_CHARS).collect();
+        let (title, monitor) = names.get(id).filter(|_| taken.count() <= MAX_COMPONENTS)?;
+        let title: String = title.chars().take(MAX_TITLE_CHARS).collect();
         Some(Part { name: taken.add(&title, ' '), monitors: vec![monitor.clone()] })
     };
     let group = |PageGroup { name, monitors }| Group {

@@ -2,7 +2,7 @@
 
 use super::apply;
 use hyperverge_control_core::ids::{IncidentId, MonitorId, OrganisationId};
-use hyperverge_control_core::paging::{AlertChanges, Mark, compare};
+use hyperverge_control_core::paging::{AlertChanges, ReconcileRequest, reconcile_alerts};
 use hyperverge_control_core::time::Timestamp;
 use hyperverge_control_services::alerts::load_alerts;
 use hyperverge_control_store::alerts::marks::{self, StoredMark};
@@ -48,8 +48,8 @@ pub(super) async fn read(
     let known: BTreeMap<IncidentId, _> =
         incidents.map(|it| (it.id, (it.last_event, it.monitor_id()))).collect();
 
-    let changes = compare(snapshot, &recipients, request.public_url, now);
-    let leads = changes.held.iter().map(|row| row.key.lead);
+    let changes = reconcile_alerts(snapshot, &recipients, request.public_url, now);
+    let leads = changes.sent.iter().map(|row| row.key.lead);
     let changed: BTreeSet<IncidentId> =
         leads.chain(changes.notes.iter().map(|note| note.incident_id)).collect();
     let changed = changed.iter().filter_map(|id| known.get_key_value(id));
@@ -66,7 +66,7 @@ impl Compared {
     /// round.
     pub(super) fn answered(&self) -> BTreeSet<IncidentId> {
         let marked = self.marks.iter().map(|(_, mark)| mark.incident_id);
-        marked.chain(self.changes.announced.keys().copied()).collect()
+        marked.chain(self.changes.migrated_announcements.keys().copied()).collect()
     }
 
     /// Locks the monitors whose incidents will get new events. This matches ingest, which locks
@@ -97,16 +97,16 @@ impl Compared {
             return Ok(None);
         }
 
-        incidents::announce(tx, organisation_id, &changes.announced).await?;
-        incidents::regrade(tx, organisation_id, &changes.regrades, now).await?;
+        incidents::announce(tx, organisation_id, &changes.migrated_announcements).await?;
+        incidents::regrade(tx, organisation_id, &changes.severity_changes, now).await?;
         incidents::keep_warnings(tx, organisation_id, changes.new_warnings.into_iter().collect())
             .await?;
-        alerts::put(tx, organisation_id, &changes.held).await?;
+        alerts::put(tx, organisation_id, &changes.sent).await?;
         groups::note(tx, organisation_id, &changes.notes, now).await?;
         groups::update(tx, organisation_id, changes.groups.iter().collect()).await?;
 
         marks::delete(tx, organisation_id, &marks).await?;
-        let due = changes.due.into_iter().map(|(incident_id, due_at)| Mark {
+        let due = changes.due.into_iter().map(|(incident_id, due_at)| ReconcileRequest {
             incident_id,
             due_at,
             announced_since: None,

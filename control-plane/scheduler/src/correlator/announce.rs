@@ -7,7 +7,7 @@ use crate::limits::LOCKED_INCIDENTS;
 use hyperverge_control_base::clock;
 use hyperverge_control_core::ids::{IncidentId, OrganisationId};
 use hyperverge_control_core::paging::{
-    self, Input, LaterParts, PagingChanges, PagingSnapshot, Plan, Surroundings, decide,
+    self, Input, DeferredBatches, PagingChanges, PagingSnapshot, Plan, DecisionContext, changes_from_plan,
 };
 use hyperverge_control_core::time::Timestamp;
 use hyperverge_control_store::{StoreError, Tx, channels, groups};
@@ -24,7 +24,7 @@ pub(super) struct Round<'a> {
     snapshot: PagingSnapshot,
     input: Input,
     plan: Plan,
-    pub(super) later: LaterParts,
+    pub(super) later: DeferredBatches,
 }
 
 impl<'a> Round<'a> {
@@ -37,11 +37,11 @@ impl<'a> Round<'a> {
         now: Timestamp,
     ) -> Result<Self, StoreError> {
         let snapshot = load::load(tx, organisation_id, seen, now).await?;
-        let mut input = snapshot.input(now);
+        let mut input = snapshot.planner_input(now);
         input.population =
             neighbours::count_neighbours(tx, organisation_id, &snapshot, &input, seen, now).await?;
         let plan = paging::plan(&input, now);
-        let later = LaterParts::new(&input, &plan, LOCKED_INCIDENTS, now);
+        let later = DeferredBatches::new(&input, &plan, LOCKED_INCIDENTS, now);
         Ok(Self { organisation_id, public_url, now, snapshot, input, plan, later })
     }
 
@@ -49,16 +49,16 @@ impl<'a> Round<'a> {
     /// the snapshot.
     pub(super) async fn write_first(&mut self, tx: &mut Tx) -> Result<Written, StoreError> {
         let Self { organisation_id, now, .. } = *self;
-        let is_wanted = |id: &IncidentId| !self.later.left_out.contains(id);
+        let is_wanted = |id: &IncidentId| !self.later.excluded.contains(id);
         let changed = lock::lock(tx, organisation_id, &self.snapshot, is_wanted).await?;
         if !changed.incidents.is_empty() {
             lock::renew(tx, organisation_id, &mut self.snapshot, changed, now).await?;
-        } else if self.later.left_out.is_empty() {
+        } else if self.later.excluded.is_empty() {
             return write(tx, self, &self.input, self.plan.clone()).await;
         }
 
         let population = self.input.population.clone();
-        let (input, plan) = self.later.first(Input { population, ..self.snapshot.input(now) }, now);
+        let (input, plan) = self.later.plan_first_batch(Input { population, ..self.snapshot.planner_input(now) }, now);
         write(tx, self, &input, plan).await
     }
 
@@ -72,7 +72,7 @@ impl<'a> Round<'a> {
         let changed =
             lock::lock(tx, self.organisation_id, &self.snapshot, |id| part.contains(id)).await?;
         let plan =
-            self.plan.about_those(&|id| part.contains(id) && !changed.incidents.contains(id));
+            self.plan.filter_incidents(&|id| part.contains(id) && !changed.incidents.contains(id));
         write(tx, self, &self.input, plan).await
     }
 }
@@ -89,19 +89,19 @@ async fn write(
     }
 
     let mut former = BTreeMap::new();
-    if !plan.forms.is_empty() {
+    if !plan.new_groups.is_empty() {
         let led = groups::all_led_by(
             tx,
             organisation_id,
-            plan.forms.iter().map(|form| form.lead).collect(),
+            plan.new_groups.iter().map(|form| form.lead).collect(),
         )
         .await?;
         former.extend(led.iter().map(|group| ((group.lead_incident_id, group.quiet), group.id)));
     }
 
     let recipients = &channels::recipients(tx, organisation_id, now).await?;
-    let around = Surroundings { recipients, former, with_evidence: true };
-    let mut changes = decide(&round.snapshot, input, plan, around, &mut clock::new_id, now);
+    let around = DecisionContext { recipients, previous_groups: former, include_evidence: true };
+    let mut changes = changes_from_plan(&round.snapshot, input, plan, around, &mut clock::new_id, now);
     apply::apply(tx, organisation_id, &changes, now).await?;
 
     let incidents = large_groups::mark(tx, organisation_id, &changes, now).await?;

@@ -4,7 +4,7 @@ use super::routers::Routers;
 use hyperverge_control_base::clock;
 use hyperverge_control_core::ids::{ChannelId, GroupId, IncidentId, OrganisationId};
 use hyperverge_control_core::notification::Notice;
-use hyperverge_control_core::notification::pace::AT_ONCE;
+use hyperverge_control_core::notification::pace::MAX_IMMEDIATE_MESSAGES;
 use hyperverge_control_core::paging::{AlertMessage, PagingChanges};
 use hyperverge_control_core::time::Timestamp;
 use hyperverge_control_store::channels::{self, Channel};
@@ -18,24 +18,24 @@ pub(super) async fn apply(
     changes: &PagingChanges,
     now: Timestamp,
 ) -> Result<(), StoreError> {
-    for group in changes.formed.values() {
+    for group in changes.new_groups.values() {
         groups::insert(tx, organisation_id, group).await?;
     }
 
     let mut members: BTreeMap<IncidentId, Option<GroupId>> =
-        changes.leaves.iter().map(|id| (*id, None)).collect();
+        changes.removed_from_group.iter().map(|id| (*id, None)).collect();
     for entered in &changes.memberships {
         members.extend(entered.incidents.iter().map(|id| (*id, Some(entered.group))));
     }
     groups::set_members(tx, organisation_id, members).await?;
 
     incidents::announce(tx, organisation_id, &changes.announced).await?;
-    groups::update(tx, organisation_id, changes.groups.values().collect()).await?;
+    groups::update(tx, organisation_id, changes.updated_groups.values().collect()).await?;
     if !changes.postponed.is_empty() {
         intents::postpone(tx, organisation_id, &changes.postponed).await?;
     }
-    if !changes.plan.closes.is_empty() {
-        groups::close(tx, organisation_id, changes.plan.closes.clone(), now).await?;
+    if !changes.plan.closed_groups.is_empty() {
+        groups::close(tx, organisation_id, changes.plan.closed_groups.clone(), now).await?;
     }
     groups::note(tx, organisation_id, &changes.notes, now).await?;
     intents::settle(tx, organisation_id, &changes.settled, now).await.map(drop)
@@ -63,7 +63,7 @@ pub(super) async fn deliver(
     let (mut to_people, mut to_programs) = (Vec::new(), Vec::new());
     for AlertMessage { channel_id, notice, .. } in &messages {
         let Some((recipients, channel)) = channels.get(channel_id) else { continue };
-        let of = if channel.kind().info().is_read { &mut to_people } else { &mut to_programs };
+        let of = if channel.kind().info().is_human_facing { &mut to_people } else { &mut to_programs };
         of.extend(recipients.iter().map(|recipient| NewDelivery {
             organisation_id,
             id: clock::new_id(),
@@ -98,7 +98,7 @@ async fn paced(
             let is_step = delivery.notice.follow_up.as_ref().is_some_and(|it| it.step.is_some());
             // Escalation steps bypass the digest unless there are too many messages, because each
             // is due now and needs its own acknowledgement link.
-            if !is_step || all > AT_ONCE {
+            if !is_step || all > MAX_IMMEDIATE_MESSAGES {
                 deliveries::pace(tx, delivery, if is_minor(delivery.notice) { minor } else { 1 })
                     .await?;
             }

@@ -7,7 +7,7 @@ use crate::limits::{
     CORRELATED_BYSTANDERS, CORRELATED_INCIDENTS, CORRELATED_INTENTS, CORRELATED_MINOR_INTENTS,
 };
 use hyperverge_control_core::ids::{IncidentId, MonitorId, OrganisationId};
-use hyperverge_control_core::paging::{MonitorFacts, RECENT_WARNING_MS};
+use hyperverge_control_core::paging::{MonitorFacts, RECENT_WARNING_WINDOW};
 use hyperverge_control_core::time::Timestamp;
 use hyperverge_control_store::incidents::{self, Incident};
 use hyperverge_control_store::intents::{self, IntentLimits, Waiting};
@@ -39,7 +39,7 @@ pub(super) async fn incidents(
     waiting: &BTreeSet<IncidentId>,
     now: Timestamp,
 ) -> Result<Vec<Incident>, StoreError> {
-    let recent = now - RECENT_WARNING_MS;
+    let recent = now - RECENT_WARNING_WINDOW;
     let mut found =
         incidents::open_and_failing(tx, organisation_id, recent, CORRELATED_BYSTANDERS).await?;
 

@@ -55,7 +55,7 @@ pub(super) async fn read(
     Ok(FleetSnapshot {
         private_regions: regions.iter().filter(|it| it.is_private).map(|it| it.id).collect(),
         regions: regions.into_iter().map(|region| (region.id, region.name)).collect(),
-        seats: sightings::seats(tx, organisation_id, monitor_ids.clone()).await?,
+        assignments: sightings::seats(tx, organisation_id, monitor_ids.clone()).await?,
         monitors: monitors::enabled_of(tx, organisation_id, monitor_ids).await?,
         ..FleetSnapshot::default()
     })

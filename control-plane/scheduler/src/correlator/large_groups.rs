@@ -3,7 +3,7 @@
 
 use crate::limits::{COMPARED_MEMBERS, FOLLOWED_MEMBERS, MARKS_AT_ONCE};
 use hyperverge_control_core::ids::{GroupId, IncidentId, OrganisationId};
-use hyperverge_control_core::paging::{Mark, PagingChanges};
+use hyperverge_control_core::paging::{ReconcileRequest, PagingChanges};
 use hyperverge_control_core::time::Timestamp;
 use hyperverge_control_store::alerts::marks;
 use hyperverge_control_store::{StoreError, Tx, groups};
@@ -17,21 +17,21 @@ pub(super) async fn mark(
     changes: &PagingChanges,
     now: Timestamp,
 ) -> Result<Vec<IncidentId>, StoreError> {
-    let ids: Vec<GroupId> = changes.compared.keys().flatten().copied().collect();
+    let ids: Vec<GroupId> = changes.to_reconcile.keys().flatten().copied().collect();
     let sizes = match ids.is_empty() {
         true => BTreeMap::new(),
         false => groups::sizes(tx, organisation_id, ids).await?,
     };
 
     let (mut large, mut others, mut compared) = (Vec::new(), Vec::new(), 0);
-    for (group, incidents) in &changes.compared {
+    for (group, incidents) in &changes.to_reconcile {
         let members = group.and_then(|id| sizes.get(&id)).map_or(0, |size| size.members);
         // New groups are sized on their own, so that other groups don't delay a small group's first
         // notification.
-        let is_new = group.is_none_or(|id| changes.formed.values().any(|formed| formed.id == id));
+        let is_new = group.is_none_or(|id| changes.new_groups.values().any(|formed| formed.id == id));
         let together = if is_new { members } else { compared + members };
         if together > COMPARED_MEMBERS && let Some(id) = incidents.first() {
-large.push(Mark { incident_id: *id, due_at: Timestamp::UNIX_EPOCH, announced_since: Some(now) });
+large.push(ReconcileRequest { incident_id: *id, due_at: Timestamp::UNIX_EPOCH, announced_since: Some(now) });
 } else {
                 compared += if is_new { 0 } else { members };
                 others.extend(incidents);

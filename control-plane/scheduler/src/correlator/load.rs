@@ -7,8 +7,8 @@ use crate::limits;
 use hyperverge_control_core::ids::{GroupId, IncidentId, MonitorId, OrganisationId};
 use hyperverge_control_core::incident::Incident;
 use hyperverge_control_core::paging::{
-    MonitorFacts, PagingSnapshot, ParentFacts, Reception, Waiting, WaitingIntent,
-    is_about_certificate,
+    MonitorFacts, PagingSnapshot, ParentFacts, AlertDeliveryStatus, PendingIntent, QueuedIntent,
+    is_certificate_related,
 };
 use hyperverge_control_core::time::{TimeDelta, Timestamp, TimestampMicros};
 use hyperverge_control_services::alerts::{affected, monitor_facts};
@@ -66,14 +66,14 @@ pub(super) async fn load(
     let waiting_now: Vec<&Incident> =
         incidents.values().filter(|one| waits.contains(&one.id)).collect();
     Ok(PagingSnapshot {
-        regions_healthy: offline::regions_healthy(tx, organisation_id, &waiting_now, seen, now)
+        region_last_healthy_at: offline::regions_healthy(tx, organisation_id, &waiting_now, seen, now)
             .await?,
-        silent_regions: offline::silent_regions(tx, organisation_id, &waiting_now).await?,
+        offline_regions: offline::silent_regions(tx, organisation_id, &waiting_now).await?,
         affected: affected(tx, organisation_id, &waiting_now).await?,
-        covered: covered(tx, organisation_id, &waiting_now).await?,
+        fully_suppressed: covered(tx, organisation_id, &waiting_now).await?,
         upgraded_at: upgrades::made_at(tx, upgrades::DEGRADED_AND_UNKNOWN).await?,
         parents: parents(tx, organisation_id, named, now).await?,
-        receptions,
+        delivery_statuses: receptions,
         objectives: objectives::of_incidents(tx, organisation_id, &incidents).await?,
         suppressions: suppressions::active(tx, organisation_id, now).await?,
         intents: waiting.into_iter().map(waiting_intent).collect(),
@@ -89,7 +89,7 @@ async fn receptions(
     organisation_id: OrganisationId,
     incidents: &BTreeMap<IncidentId, Incident>,
     names: &BTreeSet<String>,
-) -> Result<BTreeMap<IncidentId, Reception>, StoreError> {
+) -> Result<BTreeMap<IncidentId, AlertDeliveryStatus>, StoreError> {
     let outages = incidents.values().filter(|it| it.paged && names.contains(&it.subject_name));
     let outages: Vec<&Incident> = outages.collect();
     let found =
@@ -98,7 +98,7 @@ async fn receptions(
     let best = |incident: &&Incident| {
         let best = found.get(&incident.id).and_then(|channels| channels.values().max());
         // A grouped incident may have no alerts yet, because large groups are reconciled later.
-        let none = if incident.group_id.is_some() { Reception::Pending } else { Reception::Failed };
+        let none = if incident.group_id.is_some() { AlertDeliveryStatus::Pending } else { AlertDeliveryStatus::Failed };
         (incident.id, best.copied().unwrap_or(none))
     };
     Ok(outages.iter().map(best).collect())
@@ -106,14 +106,14 @@ async fn receptions(
 
 pub(super) fn waiting_intent(
     StoredIntent { intent, suppression_reason }: StoredIntent,
-) -> WaitingIntent {
-    let waiting = Waiting {
+) -> QueuedIntent {
+    let waiting = PendingIntent {
         event_number: intent.event_number,
         kind: intent.kind,
         due_at: intent.due_at,
-        quiet: intent.quiet,
+        is_low_priority: intent.quiet,
     };
-    WaitingIntent { incident_id: intent.incident_id, waiting, suppression_reason }
+    QueuedIntent { incident_id: intent.incident_id, pending: waiting, suppression_reason }
 }
 
 /// Loads the relevant open groups: groups that contain `incidents`, recent groups that other
@@ -176,7 +176,7 @@ async fn fingerprints(
     incidents: &BTreeMap<IncidentId, Incident>,
     since_us: TimestampMicros,
 ) -> Result<BTreeMap<MonitorId, String>, StoreError> {
-    let about_one = incidents.values().filter(|incident| is_about_certificate(incident));
+    let about_one = incidents.values().filter(|incident| is_certificate_related(incident));
     let ids: Vec<MonitorId> = about_one.filter_map(Incident::monitor_id).collect();
     if ids.is_empty() {
         return Ok(BTreeMap::new());
@@ -207,7 +207,7 @@ async fn parents(
     let confirmations = confirmations::newest(tx, organisation_id, ids.clone(), now).await?;
     let watched = states::watched(tx, organisation_id, &ids).await?;
     let seen: BTreeMap<MonitorId, Option<Timestamp>> =
-        watched.iter().map(|it| (it.monitor_id, it.seen_healthy_at(now))).collect();
+        watched.iter().map(|it| (it.monitor_id, it.last_healthy_at(now))).collect();
     let downs = incidents::downs(tx, organisation_id, ids).await?;
 
     let facts = by_name.into_iter().filter_map(|(name, id)| {
@@ -216,8 +216,8 @@ async fn parents(
             verdict: state.verdict,
             since: state.since,
             confirmation: confirmations.get(&id).map(|(_, last)| *last),
-            down: downs.get(&id).copied(),
-            seen_at: seen.get(&id).copied().flatten(),
+            last_outage: downs.get(&id).copied(),
+            last_healthy_at: seen.get(&id).copied().flatten(),
         };
         Some((name, facts))
     });

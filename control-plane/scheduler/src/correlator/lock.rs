@@ -5,7 +5,7 @@ use super::covered::covered;
 use super::load::{monitors, waiting_intent};
 use hyperverge_control_core::ids::{IncidentId, MonitorId, OrganisationId};
 use hyperverge_control_core::incident::Incident;
-use hyperverge_control_core::paging::{PagingSnapshot, WaitingIntent};
+use hyperverge_control_core::paging::{PagingSnapshot, QueuedIntent};
 use hyperverge_control_core::time::Timestamp;
 use hyperverge_control_store::{StoreError, Tx, incidents, intents, states};
 use std::collections::{BTreeMap, BTreeSet};
@@ -14,7 +14,7 @@ use std::collections::{BTreeMap, BTreeSet};
 #[derive(Debug, Default)]
 pub(super) struct Changed {
     pub(super) incidents: BTreeSet<IncidentId>,
-    intents: Vec<WaitingIntent>,
+    intents: Vec<QueuedIntent>,
 }
 
 /// Locks the monitors of the pending incidents selected by `is_included`, and detects changes since
@@ -43,7 +43,7 @@ pub(super) async fn lock(
     let ids: Vec<IncidentId> = waiting.clone().map(|it| it.id).collect();
     let versions = incidents::versions(tx, organisation_id, ids.clone()).await?;
     let intents = intents::waiting_of(tx, organisation_id, ids).await?;
-    let mut intents: Vec<WaitingIntent> = intents.into_iter().map(waiting_intent).collect();
+    let mut intents: Vec<QueuedIntent> = intents.into_iter().map(waiting_intent).collect();
     let present = by_incident(intents.iter());
 
     let has_changed = |it: &&Incident| {
@@ -66,10 +66,10 @@ pub(super) async fn renew(
     snapshot.intents.retain(|it| !ids.contains(&it.incident_id));
     snapshot.intents.extend(intents);
     snapshot.incidents.retain(|id, _| !ids.contains(id));
-    snapshot.covered.retain(|id| !ids.contains(id));
+    snapshot.fully_suppressed.retain(|id| !ids.contains(id));
 
     let found = incidents::these(tx, organisation_id, ids.into_iter().collect()).await?;
-    snapshot.covered.extend(covered(tx, organisation_id, &Vec::from_iter(&found)).await?);
+    snapshot.fully_suppressed.extend(covered(tx, organisation_id, &Vec::from_iter(&found)).await?);
     let speaking: Vec<MonitorId> = found.iter().filter_map(Incident::monitor_id).collect();
     let found = found.into_iter().map(|it| (it.id, it)).collect();
     snapshot.monitors.extend(monitors(tx, organisation_id, &found, (&speaking, false), now).await?);
@@ -79,10 +79,10 @@ pub(super) async fn renew(
 
 /// Returns the event number and due time of each intent, grouped by incident ID.
 fn by_incident<'a>(
-    intents: impl Iterator<Item = &'a WaitingIntent>,
+    intents: impl Iterator<Item = &'a QueuedIntent>,
 ) -> BTreeMap<IncidentId, BTreeSet<(i64, Timestamp)>> {
     let mut found: BTreeMap<IncidentId, BTreeSet<_>> = BTreeMap::new();
-    for WaitingIntent { incident_id, waiting, .. } in intents {
+    for QueuedIntent { incident_id, pending: waiting, .. } in intents {
         found.entry(*incident_id).or_default().insert((waiting.event_number, waiting.due_at));
     }
     found

@@ -42,7 +42,7 @@ use hyperverge_control_base::clock;
 use hyperverge_control_core::correlation::DISTRUSTED;
 use hyperverge_control_core::ids::{IncidentId, MonitorId, OrganisationId, ProcessId};
 use hyperverge_control_core::time::{TimeDelta, Timestamp};
-use hyperverge_control_core::vantage::{TrustChanges, UNRELATED};
+use hyperverge_control_core::vantage::{TrustChanges, MIN_UNRELATED_TARGETS};
 use hyperverge_control_services::evaluation::{self, EvaluationSummary};
 use hyperverge_control_services::metrics::labels::Retrying;
 use hyperverge_control_services::shared::Shared;
@@ -102,7 +102,7 @@ impl Worker for Correlator {
 pub async fn round(shared: &Shared, correlator: &mut Correlator) -> Result<(), StoreError> {
     let mut tx = shared.store.read().await?;
     let now = tx.now().await?;
-    let failing = i64::try_from(UNRELATED).unwrap_or(i64::MAX);
+    let failing = i64::try_from(MIN_UNRELATED_TARGETS).unwrap_or(i64::MAX);
     let limit = limits::CORRELATED_ORGANISATIONS;
     let busy = intents::organisations_with_work(&mut tx, now, failing, limit).await?;
     drop(tx);
@@ -157,7 +157,7 @@ async fn worth_it(
     now: Timestamp,
 ) -> Result<Option<bool>, StoreError> {
     let mut tx = shared.store.read().await?;
-    let failing = i64::try_from(UNRELATED).unwrap_or(i64::MAX);
+    let failing = i64::try_from(MIN_UNRELATED_TARGETS).unwrap_or(i64::MAX);
     let suspicious = sightings::suspicious(&mut tx, organisation_id, DISTRUSTED, failing).await?;
     if intents::any_due(&mut tx, organisation_id, now).await?
         || !groups::over(&mut tx, organisation_id, 1).await?.is_empty()
@@ -227,18 +227,18 @@ pub async fn settle(
     trust::write_votes(&mut tx, organisation_id, &compared, now).await?;
 
     let mut locked = Vec::new();
-    if !compared.affected.is_empty() {
+    if !compared.affected_monitors.is_empty() {
         // Also lock the monitors with pending notifications now, because locking them later could
         // deadlock.
         let waiting = candidates::intents(&mut tx, organisation_id, now).await?;
         let mut monitors = subjects(&mut tx, organisation_id, &waiting).await?;
-        monitors.extend(&compared.affected);
+        monitors.extend(&compared.affected_monitors);
         locked = states::lock(&mut tx, organisation_id, monitors.into_iter().collect()).await?;
     }
 
     trust::reset_states(&mut tx, organisation_id, &compared).await?;
     let mut turned = trust::write_incidents(&mut tx, organisation_id, &compared, wait, now).await?;
-    locked.retain(|state| compared.affected.contains(&state.monitor_id));
+    locked.retain(|state| compared.affected_monitors.contains(&state.monitor_id));
     turned.add(evaluation::evaluate_locked(&mut tx, organisation_id, locked, wait, now).await?);
 
     let url = &shared.settings().server.public_url;
@@ -249,7 +249,7 @@ pub async fn settle(
     report_trust(shared, &compared, &turned);
     report::announcements(shared, &written);
 
-    for part in &round.later.parts {
+    for part in &round.later.batches {
         let mut tx = shared.store.begin().await?;
         // Stop if another replica has run a round in the meantime, because the plan is then stale.
         let renewed = CORRELATOR.lease_of(&mut tx, organisation_id, held.holder).await?;
@@ -283,10 +283,10 @@ async fn subjects(
 fn report_trust(shared: &Shared, compared: &TrustChanges, turned: &EvaluationSummary) {
     let metrics = &shared.metrics;
     turned.count(metrics);
-    for fault in &compared.plan.open {
+    for fault in &compared.plan.incidents_to_open {
         metrics.vantage_faults_total.with_label_values(&[fault.subject.as_str()]).inc();
         warn!(
-            subject = %fault.subject, id = fault.id, arithmetic = fault.arithmetic(),
+            subject = %fault.subject, id = fault.id, arithmetic = fault.explanation(),
             "an agent or a region is distrusted"
         );
     }

@@ -5,7 +5,7 @@ use super::load::RESULTS_MS;
 use hyperverge_control_core::ids::OrganisationId;
 use hyperverge_control_core::incident::Incident;
 use hyperverge_control_core::paging::{
-    Cause, CauseKind, Input, Neighbours, PagingSnapshot, causes_to_count, population,
+    Cause, CauseKind, Input, MonitorPopulation, PagingSnapshot, causes_to_count, count_population,
 };
 use hyperverge_control_core::time::Timestamp;
 use hyperverge_control_store::{StoreError, Tx, sightings};
@@ -26,14 +26,14 @@ pub(super) async fn count_neighbours(
     }
 
     let SampledFleet { sample, fleet } = seen.get(tx, organisation_id, now).await?;
-    let all = fleet.seen_healthy(now);
+    let all = fleet.last_healthy_by_monitor(now);
     let healthy = sample.ids.iter().filter_map(|id| Some((*id, *all.get(id)?))).collect();
     let mut neighbours =
-        Neighbours { healthy, weight: Some(sample.weight), ..Neighbours::default() };
+        MonitorPopulation { last_healthy_at: healthy, sample_weight: Some(sample.weight), ..MonitorPopulation::default() };
 
     if wanted.keys().any(|cause| cause.kind != CauseKind::Region) {
         let since_us = (now - RESULTS_MS).to_micros();
-        let ids = neighbours.healthy.keys().copied().collect();
+        let ids = neighbours.last_healthy_at.keys().copied().collect();
         neighbours.addresses = sightings::addresses(tx, organisation_id, ids, since_us).await?;
     }
     if wanted.keys().any(|cause| cause.kind == CauseKind::Region) {
@@ -41,5 +41,5 @@ pub(super) async fn count_neighbours(
     }
 
     let failing = snapshot.incidents.values().filter_map(Incident::monitor_id).collect();
-    Ok(population(&wanted, &neighbours, &failing))
+    Ok(count_population(&wanted, &neighbours, &failing))
 }

@@ -2,7 +2,7 @@
 //! region can reach other targets, and which regions are offline.
 
 use super::fleet::LazyFleet;
-use hyperverge_control_core::correlation::{SILENT, Verdict};
+use hyperverge_control_core::correlation::{AGENT_OFFLINE, Verdict};
 use hyperverge_control_core::ids::OrganisationId;
 use hyperverge_control_core::incident::{Finding, Incident};
 use hyperverge_control_core::subject::SubjectKind;
@@ -24,7 +24,7 @@ pub(super) async fn regions_healthy(
     if !waiting.iter().any(alone) {
         return Ok(BTreeMap::new());
     }
-    Ok(seen.get(tx, organisation_id, now).await?.fleet.regions_healthy(now))
+    Ok(seen.get(tx, organisation_id, now).await?.fleet.last_healthy_by_region(now))
 }
 
 /// Returns the regions that have an open incident for being offline.
@@ -35,14 +35,14 @@ pub(super) async fn silent_regions(
     organisation_id: OrganisationId,
     waiting: &[&Incident],
 ) -> Result<BTreeSet<String>, StoreError> {
-    let no_data = |one: &&Incident| Finding::stored(one.verdict, one.scope) == Finding::NoData;
+    let no_data = |one: &&Incident| Finding::from_stored(one.verdict, one.scope) == Finding::NoData;
     if !waiting.iter().any(|one| one.monitor_id().is_some() && no_data(one)) {
         return Ok(BTreeSet::new());
     }
 
     let open = incidents::open_platform_incidents(tx, organisation_id).await?;
     let silent = open.into_iter().filter(|one| {
-        one.subject_kind == SubjectKind::Region && one.cause.as_deref() == Some(SILENT)
+        one.subject_kind == SubjectKind::Region && one.cause.as_deref() == Some(AGENT_OFFLINE)
     });
     Ok(silent.map(|one| one.subject_name).collect())
 }

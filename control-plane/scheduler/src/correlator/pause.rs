@@ -5,7 +5,7 @@
 
 use crate::limits::{CORRELATOR_PAUSE, CORRELATOR_PAUSE_BEHIND};
 use crate::table::CORRELATOR;
-use hyperverge_control_core::record::LATE_AFTER_MS;
+use hyperverge_control_core::record::LATE_RESULT_THRESHOLD;
 use hyperverge_control_core::time::TimeDelta;
 use hyperverge_control_store::leases::{self, Lease};
 use hyperverge_control_store::{StoreError, Tx, states};
@@ -22,7 +22,7 @@ pub async fn reserve(tx: &mut Tx, lease: &Lease, took: Duration) -> Result<Durat
     }
 
     let now = tx.now().await?;
-    let is_behind = states::lag(tx, Some(lease.organisation_id), now).await? > LATE_AFTER_MS;
+    let is_behind = states::lag(tx, Some(lease.organisation_id), now).await? > LATE_RESULT_THRESHOLD;
     let pause = wanted.min(if is_behind { CORRELATOR_PAUSE_BEHIND } else { CORRELATOR_PAUSE });
     let for_ms = CORRELATOR.lease_ms + TimeDelta::from_std(pause);
     leases::acquire(tx, lease.organisation_id, CORRELATOR.name, lease.holder, for_ms).await?;

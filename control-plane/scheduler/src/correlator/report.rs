@@ -5,14 +5,14 @@ use hyperverge_control_services::shared::Shared;
 
 pub(super) fn announcements(shared: &Shared, (changes, delivered): &Written) {
     let metrics = &shared.metrics;
-    for form in &changes.plan.forms {
+    for form in &changes.plan.new_groups {
         metrics.incident_groups_total.with_label_values(&[form.cause.kind.as_str()]).inc();
     }
-    for (reason, count) in changes.suppressed.iter().filter_map(|suppressed| suppressed.waits) {
+    for (reason, count) in changes.suppressed.iter().filter_map(|suppressed| suppressed.deferral) {
         metrics.page_intents_held_total.with_label_values(&[reason.as_str()]).inc_by(count);
     }
     for settled in &changes.settled {
-        metrics.page_intents_settled_total.with_label_values(&[settled.by]).inc();
+        metrics.page_intents_settled_total.with_label_values(&[settled.settlement]).inc();
     }
     if *delivered > 0 {
         shared.wake.delivery.notify_one();

@@ -4,10 +4,10 @@
 use super::fleet::{self, LazyFleet, SampledFleet};
 use crate::limits;
 use hyperverge_control_core::ids::{MonitorId, OrganisationId};
-use hyperverge_control_core::paging::network_of;
+use hyperverge_control_core::paging::network_prefix;
 use hyperverge_control_core::subject::SubjectKind;
 use hyperverge_control_core::time::{TimeDelta, Timestamp};
-use hyperverge_control_core::vantage::{FleetSnapshot, Plan, TrustChanges, decide};
+use hyperverge_control_core::vantage::{FleetSnapshot, TrustPlan, TrustChanges, evaluate_trust};
 use hyperverge_control_services::evaluation::EvaluationSummary;
 use hyperverge_control_store::incidents::{self, Subject};
 use hyperverge_control_store::{Store, StoreError, Tx, agents, samples, sightings, states};
@@ -69,14 +69,14 @@ async fn compare_by(
         open.into_iter().map(|it| (it.subject_kind, it.subject_id, it.cause)).collect();
     fleet.agents = agents::standings(tx, organisation_id).await?;
 
-    let failing = fleet.failing().into_iter().collect();
+    let failing = fleet.failing_monitors().into_iter().collect();
     let since_us = (now - ADDRESS_MS).to_micros();
     let addresses = sightings::addresses(tx, organisation_id, failing, since_us).await?;
     let networks = addresses
         .into_iter()
-        .filter_map(|(monitor_id, addresses)| Some((monitor_id, network_of(addresses.first()?)?)));
+        .filter_map(|(monitor_id, addresses)| Some((monitor_id, network_prefix(addresses.first()?)?)));
     fleet.networks = networks.collect();
-    Ok(decide(fleet, now))
+    Ok(evaluate_trust(fleet, now))
 }
 
 /// Stores which agents have lost or regained trust.
@@ -86,7 +86,7 @@ pub(super) async fn write_votes(
     changes: &TrustChanges,
     now: Timestamp,
 ) -> Result<(), StoreError> {
-    let Plan { lose, regain, .. } = &changes.plan;
+    let TrustPlan { to_distrust: lose, to_trust: regain, .. } = &changes.plan;
     if !lose.is_empty() {
         agents::lose_trust(tx, organisation_id, lose.clone(), now).await?;
     }
@@ -103,12 +103,12 @@ pub(super) async fn reset_states(
     organisation_id: OrganisationId,
     changes: &TrustChanges,
 ) -> Result<(), StoreError> {
-    let monitors: Vec<MonitorId> = changes.regained_monitors().into_iter().collect();
+    let monitors: Vec<MonitorId> = changes.monitors_of_retrusted_agents().into_iter().collect();
     if monitors.is_empty() {
         return Ok(());
     }
     for (monitor_id, region_id, row) in states::rows(tx, organisation_id, monitors).await? {
-        if let Some(row) = changes.reset((monitor_id, region_id), &row) {
+        if let Some(row) = changes.reset_region_state((monitor_id, region_id), &row) {
             states::put_row(tx, organisation_id, monitor_id, region_id, &row).await?;
         }
     }
@@ -124,22 +124,22 @@ pub(super) async fn write_incidents(
     now: Timestamp,
 ) -> Result<EvaluationSummary, StoreError> {
     let mut summary = EvaluationSummary::default();
-    for fault in &changes.plan.open {
+    for fault in &changes.plan.incidents_to_open {
         let (kind, id) = (fault.subject, fault.id.clone());
-        let subject = Subject { kind, name: changes.name(&id), id };
-        let distrusted = |_: Option<&_>| changes.open(fault, group_wait_ms, now);
+        let subject = Subject { kind, name: changes.subject_name(&id), id };
+        let distrusted = |_: Option<&_>| changes.opening_condition(fault, group_wait_ms, now);
         let evidence = evidence(changes, (kind, &fault.id), "lost", &json!(fault));
         let (change, _) =
             incidents::follow(tx, organisation_id, &subject, distrusted, evidence, now).await?;
         change.inspect(|change| summary.note(&subject.name, change));
     }
 
-    for (kind, id) in &changes.plan.close {
+    for (kind, id) in &changes.plan.incidents_to_resolve {
         let found = incidents::open_of(tx, organisation_id, *kind, id).await?;
         let Some((incident, open)) = found else { continue };
         // Use the name stored in the incident, because the agent may have been deleted.
         let subject = Subject { kind: *kind, id: id.clone(), name: incident.subject_name };
-        let trusted = |_: Option<&_>| changes.close((*kind, id), &subject.name, &open, now);
+        let trusted = |_: Option<&_>| changes.closing_condition((*kind, id), &subject.name, &open, now);
         let evidence =
             evidence(changes, (*kind, id), "regained", &json!({ "subject": kind, "id": id }));
         let (change, _) =
@@ -157,6 +157,6 @@ fn evidence(
     word: &str,
     then: &Value,
 ) -> Value {
-    let (input, left_out) = changes.input.about(kind, id, limits::EVIDENCE_WATCHES);
+    let (input, left_out) = changes.input.evidence_for(kind, id, limits::EVIDENCE_WATCHES);
     json!({ "vantage": input, "left_out": left_out, word: then })
 }

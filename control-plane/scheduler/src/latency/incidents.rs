@@ -35,7 +35,7 @@ async fn update_organisation(
 ) -> Result<(), StoreError> {
     let mut tx = shared.store.read().await?;
     let now = tx.now().await?;
-    let routes = routes::all(&mut tx, organisation_id).await?.into_iter().map(|it| it.matches);
+    let routes = routes::all(&mut tx, organisation_id).await?.into_iter().map(|it| it.matcher);
     let selectors: BTreeSet<_> =
         routes.filter(|it| it.subject.contains(&KIND)).map(|it| it.labels).collect();
 
@@ -57,8 +57,8 @@ async fn update_organisation(
         selectors: &selectors,
         monitors: &compared::monitors(&mut tx, organisation_id, &slow, now).await?,
         suppressions: &suppressions::active(&mut tx, organisation_id, now).await?,
-        open: &open,
-        group_wait_ms: shared.settings().correlator.group_wait_ms(),
+        open_incidents: &open,
+        group_wait: shared.settings().correlator.group_wait_ms(),
     };
     drop(tx);
 

@@ -126,5 +126,5 @@ fn visit(
         baseline.detector = Detector::default(); baseline.read_until_us = None;
         return (changed, bands::WHEN_LEARNING);
     }
-    (changed, if has_more { now } else { baseline.next_visit(due.series.id, rule, now) })
+    (changed, if has_more { now } else { baseline.next_update_at(due.series.id, rule, now) })
 }

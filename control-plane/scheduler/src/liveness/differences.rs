@@ -3,7 +3,7 @@
 use super::guarded;
 use crate::limits::COMPARED;
 use hyperverge_control_base::clock;
-use hyperverge_control_core::agreement::{CHECKS, Difference, RegionReadings, compare, step};
+use hyperverge_control_core::agreement::{CHECKS_PER_REGION, Difference, RegionReadings, compare, sampling_step};
 use hyperverge_control_core::ids::{MonitorId, OrganisationId};
 use hyperverge_control_core::time::{TimeDelta, Timestamp};
 use hyperverge_control_services::evaluation;
@@ -100,13 +100,13 @@ impl Monitor<'_> {
                 revision: self.revision,
                 aspect,
                 step,
-                since: self.now - BEHIND_MS - interval.saturating_mul(step * (CHECKS as i64 + 2)),
+                since: self.now - BEHIND_MS - interval.saturating_mul(step * (CHECKS_PER_REGION as i64 + 2)),
             };
             let mut readings = self.readings(tx, &series, compared(1)).await?;
             let all = readings.iter().flat_map(|region| &region.readings);
-            let step = step(
+            let step = sampling_step(
                 self.spec,
-                all.map(|reading| reading.cached_ms).max().unwrap_or(TimeDelta::ZERO),
+                all.map(|reading| reading.ttl).max().unwrap_or(TimeDelta::ZERO),
             );
             if aspect == Aspect::Answers && step > 1 {
                 readings = self.readings(tx, &series, compared(step)).await?;

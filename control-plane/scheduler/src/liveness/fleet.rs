@@ -4,9 +4,9 @@ use super::guarded;
 use crate::limits::EVIDENCE_AGENTS;
 use hyperverge_control_core::correlation::Scope;
 use hyperverge_control_core::ids::{OrganisationId, RegionId};
-use hyperverge_control_core::incident::fleet::{self, is_absence};
-use hyperverge_control_core::incident::{Condition, Open};
-use hyperverge_control_core::liveness::{Agent, Input, Plan, Settings, SilentRegion, plan};
+use hyperverge_control_core::incident::fleet::{self, is_offline_cause};
+use hyperverge_control_core::incident::{Condition, OpenIncident};
+use hyperverge_control_core::liveness::{Agent, Input, Plan, Settings, OfflineRegion, plan};
 use hyperverge_control_core::subject::SubjectKind;
 use hyperverge_control_core::time::{TimeDelta, Timestamp};
 use hyperverge_control_services::evaluation::EvaluationSummary;
@@ -49,12 +49,12 @@ pub(super) async fn round(
     tx.commit().await?;
 
     for region in opened {
-        warn!(region = %region.region_id, agents = region.agents, "a region is offline");
+        warn!(region = %region.region_id, agents = region.agent_count, "a region is offline");
         EvaluationSummary { opened: vec![Scope::Regional], ..EvaluationSummary::default() }
             .count(&shared.metrics);
     }
-    if !plan.lost.is_empty() || !plan.found.is_empty() {
-        info!(lost = ?plan.lost, found = ?plan.found, "agents changed");
+    if !plan.lost_agents.is_empty() || !plan.reconnected_agents.is_empty() {
+        info!(lost = ?plan.lost_agents, found = ?plan.reconnected_agents, "agents changed");
         shared.wake.planner.notify_one();
     }
     Ok(())
@@ -82,7 +82,7 @@ impl Known {
                 region_id: agent.region_id,
                 last_heartbeat_at: agent.last_heartbeat_at,
                 lost_at: agent.lost_at,
-                barred,
+                is_quarantined: barred,
                 is_draining: agent.is_draining,
                 is_ephemeral: agent.is_ephemeral,
             }));
@@ -91,14 +91,14 @@ impl Known {
         let mut input = Input { agents, listening_since, ..Input::default() };
         let mut otherwise = BTreeSet::new();
         for open in incidents::open_platform_incidents(tx, organisation_id).await? {
-            let (id, is_silent) = (open.subject_id, is_absence(open.cause.as_deref()));
+            let (id, is_silent) = (open.subject_id, is_offline_cause(open.cause.as_deref()));
             if !is_silent {
                 otherwise.insert(id);
             } else if open.subject_kind == SubjectKind::Agent {
-                input.offline.insert(id);
+                input.offline_agents.insert(id);
             } else if let Ok(region) = id.parse() {
-                input.silent.insert(region);
-                input.long_silent.extend((open.scope == Scope::Global).then_some(region));
+                input.offline_regions.insert(region);
+                input.escalated_regions.extend((open.scope == Scope::Global).then_some(region));
             }
         }
         Ok(Self { input, otherwise })
@@ -106,8 +106,8 @@ impl Known {
 
     fn plan(&self, settings: Settings, now: Timestamp) -> Plan {
         let mut plan = plan(&self.input, settings, now);
-        plan.silent.retain(|region| !self.otherwise.contains(&region.region_id.to_string()));
-        plan.stay_offline.retain(|(agent, _)| !self.otherwise.contains(agent));
+        plan.offline_regions.retain(|region| !self.otherwise.contains(&region.region_id.to_string()));
+        plan.offline_agents.retain(|(agent, _)| !self.otherwise.contains(agent));
         plan.quarantined.retain(|agent| !self.otherwise.contains(agent));
         plan
     }
@@ -128,29 +128,29 @@ async fn write<'p>(
     decided: &Decided,
     plan: &'p Plan,
     group_wait_ms: TimeDelta,
-) -> Result<Vec<&'p SilentRegion>, StoreError> {
+) -> Result<Vec<&'p OfflineRegion>, StoreError> {
     let Decided { organisation_id, now, .. } = *decided;
-    for (agent, _) in &plan.lost {
+    for (agent, _) in &plan.lost_agents {
         agents::mark_lost(tx, organisation_id, agent, now).await?;
     }
-    for agent in &plan.found {
+    for agent in &plan.reconnected_agents {
         agents::mark_found(tx, organisation_id, agent).await?;
     }
 
     let mut opened = Vec::new();
-    for region in &plan.silent {
+    for region in &plan.offline_regions {
         if decided.open(tx, region, group_wait_ms).await? {
             opened.push(region);
         }
     }
-    for region_id in &plan.heard {
+    for region_id in &plan.recovered_regions {
         decided.resolve(tx, *region_id).await?;
     }
-    for region_id in &plan.stay_silent {
+    for region_id in &plan.escalated_regions {
         decided.stay_silent(tx, *region_id).await?;
     }
 
-    for (agent, heard) in &plan.stay_offline {
+    for (agent, heard) in &plan.offline_agents {
         decided.miss(tx, agent, Some(*heard)).await?;
     }
     for agent in &plan.quarantined {
@@ -176,7 +176,7 @@ impl Decided {
     /// Builds an incident's evidence from the inputs relevant to the region and the resulting
     /// decision.
     fn evidence(&self, region_id: RegionId, word: &str, then: &Value) -> Value {
-        let (input, left_out) = self.input.about(region_id, EVIDENCE_AGENTS);
+        let (input, left_out) = self.input.for_region(region_id, EVIDENCE_AGENTS);
         let settings = self.settings;
         json!({ "liveness": input, "settings": settings, "left_out": left_out, word: then })
     }
@@ -186,10 +186,10 @@ impl Decided {
         &self,
         tx: &mut Tx,
         subject: &Subject,
-        condition: impl FnOnce(Option<&Open>) -> Option<Condition>,
+        condition: impl FnOnce(Option<&OpenIncident>) -> Option<Condition>,
         evidence: Value,
     ) -> Result<bool, StoreError> {
-        let condition = |open: Option<&Open>| condition(open).unwrap_or(Condition::Unseen);
+        let condition = |open: Option<&OpenIncident>| condition(open).unwrap_or(Condition::Unchanged);
         let (change, _) =
             incidents::follow(tx, self.organisation_id, subject, condition, evidence, self.now)
                 .await?;
@@ -201,7 +201,7 @@ impl Decided {
     async fn open(
         &self,
         tx: &mut Tx,
-        region: &SilentRegion,
+        region: &OfflineRegion,
         group_wait_ms: TimeDelta,
     ) -> Result<bool, StoreError> {
         let subject = self.subject(region.region_id);
@@ -213,7 +213,7 @@ impl Decided {
     async fn stay_silent(&self, tx: &mut Tx, region_id: RegionId) -> Result<bool, StoreError> {
         let subject = self.subject(region_id);
         let offline =
-            |open: Option<&Open>| Some(fleet::region_long_offline(&subject.name, open?, self.now));
+            |open: Option<&OpenIncident>| Some(fleet::region_still_offline(&subject.name, open?, self.now));
         self.follow(
             tx,
             &subject,
@@ -248,7 +248,7 @@ impl Decided {
         let found = incidents::open_of(tx, self.organisation_id, kind, agent).await?;
         let Some((incident, open)) = found else { return Ok(false) };
         let subject = Subject { kind, id: agent.to_owned(), name: incident.subject_name };
-        let back = fleet::agent_back(&self.input, (agent, &subject.name), &open, self.now);
+        let back = fleet::resolve_offline_agent(&self.input, (agent, &subject.name), &open, self.now);
         self.follow(tx, &subject, |_| Some(back), json!({ "online": agent })).await
     }
 
@@ -256,7 +256,7 @@ impl Decided {
         let subject = self.subject(region_id);
         let region = (region_id, subject.name.as_str());
         let back =
-            |open: Option<&Open>| Some(fleet::region_back(&self.input, region, open?, self.now));
+            |open: Option<&OpenIncident>| Some(fleet::resolve_offline_region(&self.input, region, open?, self.now));
         self.follow(tx, &subject, back, self.evidence(region_id, "heard", &json!(region_id))).await
     }
 }

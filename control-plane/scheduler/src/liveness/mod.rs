@@ -80,7 +80,7 @@ pub async fn everywhere(
         failed =
             failed.and(fleet::round(shared, &lease, organisation_id, settings, undelayed).await);
         failed = failed.and(jobs::round(shared, &lease, organisation_id).await);
-        if settings.may_judge(since, now) {
+        if settings.grace_period_elapsed(since, now) {
             failed = failed.and(stale::round(shared, &lease, organisation_id, cursor).await);
             failed = failed.and(differences::round(shared, &lease, organisation_id).await);
         }
@@ -97,7 +97,7 @@ async fn renewed(shared: &Shared, lease: &Lease) -> Result<Option<Lease>, StoreE
 
 fn settings(shared: &Shared) -> Settings {
     let grace = shared.settings().liveness.grace.0;
-    Settings { grace_ms: TimeDelta::from_std(grace), ..Settings::default() }
+    Settings { grace: TimeDelta::from_std(grace), ..Settings::default() }
 }
 
 /// Starts a transaction and verifies the lease within it. Returns `None` if the lease has been

@@ -2,7 +2,7 @@
 
 use hyperverge_control_base::keys::Keys;
 use hyperverge_control_base::telemetry;
-use hyperverge_control_core::assignment::{Agent, Current, Ended, Input, Monitor};
+use hyperverge_control_core::assignment::{Agent, CurrentAssignment, EndedAssignment, PlannerInput, Monitor};
 use hyperverge_control_core::ids::{MonitorId, OrganisationId};
 use hyperverge_control_core::time::Timestamp;
 use hyperverge_control_store::assignments::{self, Assignment, Fleet, PlannedMonitor};
@@ -18,19 +18,19 @@ pub(super) async fn read(
     fleet: &Fleet,
     ids: &[MonitorId],
     now: Timestamp,
-) -> Result<Input, StoreError> {
+) -> Result<PlannerInput, StoreError> {
     let monitors = assignments::planned(tx, organisation_id, ids.to_vec()).await?;
     let current = assignments::current_of(tx, organisation_id, ids.to_vec()).await?;
     let ended = assignments::newest_ended(tx, organisation_id, ids.to_vec()).await?;
     let monitors = monitors.iter().filter_map(|row| monitor(keys, organisation_id, row));
-    Ok(Input {
+    Ok(PlannerInput {
         monitors: monitors.collect(),
         regions: fleet.regions.clone(),
         agents: agents(fleet, now),
-        refusals: assignments::refusals(tx, organisation_id, ids.to_vec()).await?,
-        current: current.into_iter().map(Current::from).collect(),
+        rejections: assignments::refusals(tx, organisation_id, ids.to_vec()).await?,
+        current: current.into_iter().map(CurrentAssignment::from).collect(),
         ended: ended.into_iter().map(given_up).collect(),
-        together: 0,
+        batch_size: 0,
         monitor_count: 0,
     })
 }
@@ -50,9 +50,9 @@ fn monitor(keys: &Keys, organisation_id: OrganisationId, row: &PlannedMonitor) -
     });
     match MonitorSpec::from_json(spec.ok()?.as_bytes()) {
         Ok(spec) => {
-            let mut monitor = Monitor::of(row.id, row.revision, &spec);
+            let mut monitor = Monitor::from_spec(row.id, row.revision, &spec);
             monitor.enabled = row.enabled;
-            monitor.at_once = true;
+            monitor.check_immediately = true;
             Some(monitor)
         }
         Err(problems) => {
@@ -62,8 +62,8 @@ fn monitor(keys: &Keys, organisation_id: OrganisationId, row: &PlannedMonitor) -
     }
 }
 
-fn given_up(row: Assignment) -> Ended {
-    Ended {
+fn given_up(row: Assignment) -> EndedAssignment {
+    EndedAssignment {
         monitor_id: row.monitor_id,
         region_id: row.region_id,
         revision: row.revision,

@@ -4,7 +4,7 @@
 use bytes::Bytes;
 use hyperverge_control_base::keys::{KeyKind, Keys};
 use hyperverge_control_core::assignment::Region;
-use hyperverge_control_core::assignment::parts::{Layout, cut, new_part_bytes};
+use hyperverge_control_core::assignment::parts::{Layout, split_by_size, initial_max_part_bytes};
 use hyperverge_control_core::ids::{MonitorId, OrganisationId};
 use hyperverge_control_core::time::Timestamp;
 use hyperverge_control_store::assignments::{self, AssignedMonitor, FleetAgent, SetHead};
@@ -101,10 +101,10 @@ impl Signer<'_> {
         touched: &BTreeSet<MonitorId>,
     ) -> Result<Parts, SetError> {
         let numbers: BTreeSet<usize> =
-            touched.iter().map(|monitor_id| parts.layout.part_of(*monitor_id)).collect();
+            touched.iter().map(|monitor_id| parts.layout.part_index(*monitor_id)).collect();
         for part in numbers {
             let assigned = self.assigned(tx, agent, parts.layout.range(part)).await?;
-            let limit = parts.layout.part_bytes();
+            let limit = parts.layout.max_part_bytes();
             parts.put(part, assigned, limit);
         }
         Ok(parts)
@@ -116,7 +116,7 @@ impl Signer<'_> {
         let assigned = self.assigned(tx, agent, MonitorId::nil()..MonitorId::max()).await?;
         if !assigned.is_empty() {
             let first = parts.layout.push(MonitorId::nil());
-            let limit = new_part_bytes(assigned.iter().map(size).sum());
+            let limit = initial_max_part_bytes(assigned.iter().map(size).sum());
             parts.put(first, assigned, limit);
         }
         Ok(parts)
@@ -164,7 +164,7 @@ impl Signer<'_> {
             content_hash: Sha256::digest(parts.hashes.concat()).to_vec(),
             envelope: envelope.encode_to_vec(),
             issued_at: self.now,
-            first_monitors: Some(parts.layout.firsts().to_vec()),
+            first_monitors: Some(parts.layout.lower_bounds().to_vec()),
         })
     }
 }
@@ -173,12 +173,12 @@ impl Parts {
     /// Recovers the parts of a stored set, or returns `None` if they must be rebuilt.
     fn stored(head: SetHead) -> Option<Self> {
         // An `issued_at` of zero marks a set that must be rebuilt.
-        let layout = Layout::of(head.first_monitors.filter(|_| head.issued_at > Timestamp::UNIX_EPOCH)?)?;
+        let layout = Layout::from_lower_bounds(head.first_monitors.filter(|_| head.issued_at > Timestamp::UNIX_EPOCH)?)?;
         let envelope = wire::Envelope::decode(head.envelope.as_slice()).ok()?;
         let set = wire::AssignmentSet::decode(envelope.payload).ok()?;
         let hashes: Vec<Hash> =
             set.part_hashes.iter().filter_map(|hash| hash.as_ref().try_into().ok()).collect();
-        let is_whole = hashes.len() == layout.firsts().len();
+        let is_whole = hashes.len() == layout.lower_bounds().len();
         is_whole.then_some(Self { layout, hashes, changed: BTreeMap::new() })
     }
 
@@ -186,7 +186,7 @@ impl Parts {
     fn put(&mut self, part: usize, assigned: Vec<(MonitorId, wire::Assignment)>, limit: usize) {
         let sizes: Vec<usize> = assigned.iter().map(size).collect();
         let mut assigned = assigned.into_iter();
-        for (piece, range) in cut(&sizes, limit).into_iter().enumerate() {
+        for (piece, range) in split_by_size(&sizes, limit).into_iter().enumerate() {
             let piece_of: Vec<_> = assigned.by_ref().take(range.len()).collect();
             let first = piece_of.first().map_or(MonitorId::nil(), |(monitor_id, _)| *monitor_id);
             let part = if piece == 0 { part } else { self.layout.push(first) };

@@ -3,7 +3,7 @@
 use super::sets::Signer;
 use super::{PlannerError, input};
 use crate::table::PLANNER;
-use hyperverge_control_core::assignment::{Input, Plan, monitors_without_votes, plan};
+use hyperverge_control_core::assignment::{PlannerInput, Plan, monitors_without_votes, plan};
 use hyperverge_control_core::ids::{MonitorId, OrganisationId};
 use hyperverge_control_core::time::{TimeDelta, Timestamp};
 use hyperverge_control_services::evaluation::{self, EvaluationSummary};
@@ -41,7 +41,7 @@ impl Site<'_> {
         let mut tx = shared.store.read().await?;
         let now = tx.now().await?;
         let input = input::read(&mut tx, &shared.keys, organisation_id, fleet, ids, now).await?;
-        let input = Input { together, monitor_count, ..input };
+        let input = PlannerInput { batch_size: together, monitor_count, ..input };
         let first = plan(&input, now);
         let without_votes = monitors_without_votes(&input, &first).into_iter().collect();
         let silent = states::up_of(&mut tx, organisation_id, without_votes).await?;
@@ -55,7 +55,7 @@ impl Site<'_> {
 
     async fn carry_out(
         &self,
-        input: &Input,
+        input: &PlannerInput,
         changed: &[Unplanned],
     ) -> Result<Option<usize>, PlannerError> {
         let Self { shared, organisation_id, .. } = *self;
@@ -139,11 +139,11 @@ impl Site<'_> {
             shared.wake.correlator.notify_one();
         }
 
-        let assigned = plan.assigns.len() as u64;
+        let assigned = plan.to_start.len() as u64;
         shared.metrics.scheduler_jobs_scheduled_total.inc_by(assigned);
         if !plan.is_empty() || *turned != EvaluationSummary::default() {
             info!(
-                organisation = %organisation_id, ended = plan.ends.len(), assigned, sets = signed,
+                organisation = %organisation_id, ended = plan.to_end.len(), assigned, sets = signed,
                 verdicts = turned.verdicts, "assignments changed"
             );
         }
@@ -152,8 +152,8 @@ impl Site<'_> {
 
 /// Returns the monitors whose assignments change, keyed by agent ID.
 fn touched(plan: &Plan) -> BTreeMap<&str, BTreeSet<MonitorId>> {
-    let ends = plan.ends.iter().map(|end| (end.agent_id.as_str(), end.monitor_id));
-    let assigns = plan.assigns.iter().map(|assign| (assign.agent_id.as_str(), assign.monitor_id));
+    let ends = plan.to_end.iter().map(|end| (end.agent_id.as_str(), end.monitor_id));
+    let assigns = plan.to_start.iter().map(|assign| (assign.agent_id.as_str(), assign.monitor_id));
     let mut touched: BTreeMap<&str, BTreeSet<MonitorId>> = BTreeMap::new();
     for (agent, monitor_id) in ends.chain(assigns) {
         touched.entry(agent).or_default().insert(monitor_id);
@@ -168,11 +168,11 @@ async fn write(
     now: Timestamp,
 ) -> Result<(), StoreError> {
     let ends: Vec<_> =
-        plan.ends.iter().map(|end| (end.monitor_id, end.region_id, end.last_slot)).collect();
+        plan.to_end.iter().map(|end| (end.monitor_id, end.region_id, end.last_slot)).collect();
     assignments::end(tx, organisation_id, &ends, now).await?;
     doubt(tx, organisation_id, plan).await?;
 
-    let rows = plan.assigns.iter().map(|assign| assignments::Assignment {
+    let rows = plan.to_start.iter().map(|assign| assignments::Assignment {
         monitor_id: assign.monitor_id,
         region_id: assign.region_id,
         agent_id: assign.agent_id.clone(),
@@ -186,14 +186,14 @@ async fn write(
         assigned_at: now,
         ended_at: None,
         last_slot: None,
-        predecessor_through: assign.predecessor_through,
+        predecessor_through: assign.predecessor_complete_through,
     });
     assignments::assign(tx, organisation_id, &rows.collect::<Vec<_>>()).await
 }
 
 /// Discards a distrusted agent's observations, so that its replacement starts from a clean state.
 async fn doubt(tx: &mut Tx, organisation_id: OrganisationId, plan: &Plan) -> Result<(), StoreError> {
-    let doubted = plan.ends.iter().filter(|end| end.doubted);
+    let doubted = plan.to_end.iter().filter(|end| end.agent_distrusted);
     let places: BTreeSet<_> = doubted.map(|end| (end.monitor_id, end.region_id)).collect();
     if places.is_empty() {
         return Ok(());
@@ -204,7 +204,7 @@ async fn doubt(tx: &mut Tx, organisation_id: OrganisationId, plan: &Plan) -> Res
     states::lock(tx, organisation_id, monitors.clone()).await?;
     for (monitor_id, region_id, row) in states::rows(tx, organisation_id, monitors).await? {
         if places.contains(&(monitor_id, region_id)) {
-            let row = row.without_votes();
+            let row = row.reset_after_distrust();
             states::put_row(tx, organisation_id, monitor_id, region_id, &row).await?;
         }
     }

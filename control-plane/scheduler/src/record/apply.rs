@@ -2,7 +2,7 @@
 
 use super::compute::{Computed, Step};
 use super::repair::Repairer;
-use hyperverge_control_core::record::Mark;
+use hyperverge_control_core::record::RecomputeRequest;
 use hyperverge_control_core::time::{TimeDelta, Timestamp};
 use hyperverge_control_services::evaluation::EvaluationSummary;
 use hyperverge_control_store::record::{self, Claimed};
@@ -66,7 +66,7 @@ pub(super) async fn apply(
                 Repairer { claimed, computed, stored, group_wait_ms, now, summary }
                     .repair(tx, known)
                     .await?;
-                let due = |rest: &Mark| if window.is_last() { rest.retry_at(now) } else { now };
+                let due = |rest: &RecomputeRequest| if window.is_last() { rest.retry_at(now) } else { now };
                 mark.remainder(window, rewrite).map(|rest| (rest, due(&rest)))
             }
         };

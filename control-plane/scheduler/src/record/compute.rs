@@ -5,7 +5,7 @@ use super::parts::{Part, choose};
 use hyperverge_control_core::history::{History, Revision};
 use hyperverge_control_core::ids::{MonitorId, OrganisationId};
 use hyperverge_control_core::record::{
-    Cause, Outage, Record, RegionFailure, Rewrite, Window, may_have_rate, record, rewrite,
+    RecomputeCause, Outage, VerdictHistory, RegionFailure, HistoryRewrite, Window, may_have_failure_rate, compute_history, plan_rewrite,
 };
 use hyperverge_control_core::time::{TimeDelta, Timestamp};
 use hyperverge_control_services::shared::Shared;
@@ -41,7 +41,7 @@ pub(super) struct Computed {
     /// The time range that `rewrite` covers. With an elevated failure rate, this starts before
     /// `window`.
     pub(super) written: Range<Timestamp>,
-    pub(super) rewrite: Rewrite,
+    pub(super) rewrite: HistoryRewrite,
     pub(super) outages: Vec<Outage>,
     pub(super) failures: Vec<RegionFailure>,
     pub(super) newest: Revision,
@@ -61,20 +61,20 @@ pub(super) async fn steps(
     let (mut scattered, mut plain): (Vec<Part>, Vec<Part>) = read(&mut tx, organisation_id, parts)
         .await?
         .into_iter()
-        .partition(|part| may_have_rate(&part.history, &part.stored, part.claimed.mark.cause));
+        .partition(|part| may_have_failure_rate(&part.history, &part.stored, part.claimed.mark.cause));
     let ids: Vec<MonitorId> = scattered.iter().map(|part| part.claimed.monitor_id).collect();
     let recent = states::recent(&mut tx, organisation_id, &ids).await?;
 
     scattered.retain_mut(|part| {
         let Claimed { monitor_id, mark, .. } = part.claimed;
-        let is_new = mark.cause != Cause::Upgrade && now - mark.marked_at < DOUBT_WAIT_MS;
-        if is_new && !part.is_preview && recent.get(&monitor_id).is_some_and(|it| it.is_in_doubt())
+        let is_new = mark.cause != RecomputeCause::Upgrade && now - mark.marked_at < DOUBT_WAIT_MS;
+        if is_new && !part.is_preview && recent.get(&monitor_id).is_some_and(|it| it.is_rate_suspected())
         {
             steps.push((part.claimed, Step::Waits));
             return false;
         }
 
-        let wide = part.window.widened(&part.history.revisions, part.kept_from, now);
+        let wide = part.window.extend_for_failure_rate(&part.history.revisions, part.kept_from, now);
         part.narrow = Some(std::mem::replace(&mut part.window, wide));
         true
     });
@@ -90,9 +90,9 @@ fn compute(Part { history, stored, window: written, narrow, is_preview, .. }: Pa
     let mut window = narrow.unwrap_or_else(|| written.clone());
     window.range.end = written.range.end.max(window.range.start + TimeDelta::MILLISECOND);
 
-    let Record { changes, mut outages, failures } = record(history, &stored, &written);
+    let VerdictHistory { changes, mut outages, failures } = compute_history(history, &stored, &written);
     outages.retain(|outage| outage.ended_at.is_none_or(|at| at > window.range.start));
-    let rewrite = rewrite(&stored, &changes, &written.range);
+    let rewrite = plan_rewrite(&stored, &changes, &written.range);
     let computed =
         Box::new(Computed { window, written: written.range, rewrite, outages, failures, newest });
     if is_preview { Step::Preview(computed) } else { Step::Computed(computed) }
@@ -105,7 +105,7 @@ async fn read(
     mut parts: Vec<Part>,
 ) -> Result<Vec<Part>, StoreError> {
     let needed =
-        |it: &Window| it.read.start..it.read.end.max(it.range.end) + TimeDelta::MILLISECOND;
+        |it: &Window| it.read_range.start..it.read_range.end.max(it.range.end) + TimeDelta::MILLISECOND;
     let all = parts.iter().map(|part| needed(&part.window));
     let Some(all) = all.reduce(|a, b| a.start.min(b.start)..a.end.max(b.end)) else {
         return Ok(parts);

@@ -3,7 +3,7 @@
 use super::compute::Step;
 use hyperverge_control_core::history::History;
 use hyperverge_control_core::ids::OrganisationId;
-use hyperverge_control_core::record::{Cause, Window};
+use hyperverge_control_core::record::{RecomputeCause, Window};
 use hyperverge_control_core::time::{TimeDelta, Timestamp};
 use hyperverge_control_core::uptime::VerdictChange;
 use hyperverge_control_store::record::{self, Claimed, WaitingEnd};
@@ -53,10 +53,10 @@ pub(super) async fn choose(
     let (mut steps, mut parts, mut checks) = (Vec::new(), Vec::new(), 0);
     for (&claimed, through) in claimed.iter().zip(reported) {
         let (Claimed { monitor_id, mut mark, .. }, mut kept_from) = (claimed, kept_from);
-        let is_upgrade = mark.cause == Cause::Upgrade;
+        let is_upgrade = mark.cause == RecomputeCause::Upgrade;
         // Unless results arrived late, a resolution only depends on the results up to the time of
         // recovery.
-        let is_known = |end: &WaitingEnd| mark.cause == Cause::Change && end.ended_at <= through;
+        let is_known = |end: &WaitingEnd| mark.cause == RecomputeCause::StateChange && end.ended_at <= through;
         let is_urgent = ends.get(&monitor_id).is_some_and(|end| end.is_due || is_known(end));
         let is_preview = through < mark.until && !is_upgrade && is_urgent;
         if !is_preview && !mark.is_ready(through, now) {
@@ -79,13 +79,13 @@ pub(super) async fn choose(
             kept_from = kept_from.max(record::kept_from(tx, &claimed, now).await?);
             mark.from = mark.from.max(kept_from);
         }
-        let Some(window) = mark.window(&revisions, kept_from, through, now) else {
+        let Some(window) = mark.next_window(&revisions, kept_from, through, now) else {
             let is_early = !is_upgrade && through < mark.until.min(now);
             steps.push((claimed, if is_early { Step::Waits } else { Step::Empty }));
             continue;
         };
 
-        checks += window.read.end.as_millis().abs_diff(window.read.start.as_millis()) / interval.max(1);
+        checks += window.read_range.end.as_millis().abs_diff(window.read_range.start.as_millis()) / interval.max(1);
         let (history, stored) = (History { revisions, ..History::default() }, Vec::new());
         parts.push(Part { claimed, is_preview, kept_from, window, narrow: None, history, stored });
         if checks >= CHECKS_AT_ONCE {

@@ -4,13 +4,13 @@ use super::compute::Computed;
 use hyperverge_control_base::roles::Role;
 use hyperverge_control_core::ids::IncidentId;
 use hyperverge_control_core::incident::{
-    Change, CorrectedSpan, Delay, Ending, FoundOutage, Incident, Track, corrected, ended_late,
-    found_late, opened_late,
+    Change, CorrectedSpan, DetectionDelay, ClosureReason, MissedOutage, Incident, Track, correct_span, resolve_retroactively,
+    backfill_incident, open_retroactively,
 };
 use hyperverge_control_core::record::{
-    Cause, KnownIncident, Outage, Repair, earlier_ends, repairs,
+    RecomputeCause, ExistingIncident, Outage, IncidentRepair, end_time_repairs, plan_repairs,
 };
-use hyperverge_control_core::recovery::End;
+use hyperverge_control_core::recovery::ResolutionOutcome;
 use hyperverge_control_core::subject::SubjectKind;
 use hyperverge_control_core::time::{TimeDelta, Timestamp};
 use hyperverge_control_services::evaluation::EvaluationSummary;
@@ -32,26 +32,26 @@ pub(super) struct Repairer<'a> {
 }
 
 impl<'a> Repairer<'a> {
-    fn planned(&self, known: &[KnownIncident]) -> Vec<Repair<'a>> {
+    fn planned(&self, known: &[ExistingIncident]) -> Vec<IncidentRepair<'a>> {
         let (Computed { window, outages, failures, .. }, cause) =
             (self.computed, self.claimed.mark.cause);
-        let mut planned: Vec<Repair<'a>> = earlier_ends((failures, outages), known, window, cause);
-        planned.extend(repairs(outages, known, window, cause));
+        let mut planned: Vec<IncidentRepair<'a>> = end_time_repairs((failures, outages), known, window, cause);
+        planned.extend(plan_repairs(outages, known, window, cause));
         planned
     }
 
     pub(super) async fn repair(
         mut self,
         tx: &mut Tx,
-        known: &[KnownIncident],
+        known: &[ExistingIncident],
     ) -> Result<(), StoreError> {
         for repair in self.planned(known) {
             match repair {
-                Repair::Missing(outage) => self.add(tx, outage).await?,
-                Repair::Split { recovered_at, end, next } => {
+                IncidentRepair::CreateMissing(outage) => self.add(tx, outage).await?,
+                IncidentRepair::Split { recovered_at, end, next } => {
                     self.split(tx, (recovered_at, end), next).await?
                 }
-                Repair::Span { incident_id, started_at, recovered_at } => {
+                IncidentRepair::UpdateSpan { incident_id, started_at, recovered_at } => {
                     self.correct(tx, incident_id, (started_at, recovered_at)).await?;
                 }
             }
@@ -63,10 +63,10 @@ impl<'a> Repairer<'a> {
     pub(super) async fn repair_ended(
         self,
         tx: &mut Tx,
-        known: &[KnownIncident],
+        known: &[ExistingIncident],
     ) -> Result<(), StoreError> {
         for repair in self.planned(known) {
-            if let Repair::Span { incident_id, started_at, recovered_at } = repair
+            if let IncidentRepair::UpdateSpan { incident_id, started_at, recovered_at } = repair
                 && known.iter().any(|one| one.id == incident_id && one.ended_at.is_some())
             {
                 self.correct(tx, incident_id, (started_at, recovered_at)).await?;
@@ -91,12 +91,12 @@ impl<'a> Repairer<'a> {
         let delay = self.delay(tx, &span).await?;
         let mut outages = self.computed.outages.iter();
         let is_all_up = outages.any(|it| it.ended_at == recovered_at && it.all_up_at.is_some());
-        let Some(mut span) = corrected(incident, (started_at, recovered_at), is_all_up, delay)
+        let Some(mut span) = correct_span(incident, (started_at, recovered_at), is_all_up, delay)
         else {
             return Ok(());
         };
 
-        if mark.cause == Cause::Upgrade {
+        if mark.cause == RecomputeCause::Upgrade {
             // For an incident from before the upgrade, only fill in the recovery time.
             let (started_at, summary) = (incident.started_at, incident.summary.clone());
             let recovered_at = span.recovered_at.filter(|at| *at > started_at);
@@ -112,12 +112,12 @@ impl<'a> Repairer<'a> {
         };
 
         let (spec, span) = (&self.computed.newest.spec, started_at..ended_at.unwrap_or(self.now));
-        let delay = self.delay(tx, &span).await?.or(outage.is_news().then_some(Delay::Overtaken));
+        let delay = self.delay(tx, &span).await?.or(outage.is_notifiable().then_some(DetectionDelay::RecoveredFirst));
         let is_deleted =
             self.computed.newest.deleted && self.computed.newest.created_at == span.end;
-        let end = if is_deleted { End::Unrecovered(Ending::Deleted) } else { end };
-        let found = FoundOutage { spec, span, worst, delay, end };
-        let Some((input, opened, resolved)) = found_late(&found, self.group_wait_ms, self.now)
+        let end = if is_deleted { ResolutionOutcome::Unrecovered(ClosureReason::Deleted) } else { end };
+        let found = MissedOutage { spec, span, worst_evaluation: worst, delay, end };
+        let Some((input, opened, resolved)) = backfill_incident(&found, self.group_wait_ms, self.now)
         else {
             return Ok(());
         };
@@ -132,15 +132,15 @@ impl<'a> Repairer<'a> {
     async fn split(
         &mut self,
         tx: &mut Tx,
-        (at, end): (Timestamp, End),
+        (at, end): (Timestamp, ResolutionOutcome),
         next: &Outage,
     ) -> Result<(), StoreError> {
         let Claimed { organisation_id, monitor_id, .. } = *self.claimed;
         let (spec, id) = (&self.computed.newest.spec, monitor_id.to_string());
         let open = incidents::open_of(tx, organisation_id, SubjectKind::Monitor, &id).await?;
-        let opened = opened_late(spec, &next.worst, next.started_at, self.group_wait_ms, self.now);
+        let opened = open_retroactively(spec, &next.worst, next.started_at, self.group_wait_ms, self.now);
         let Some(((incident, open), (input, opened))) = open.zip(opened) else { return Ok(()) };
-        let Some(ended) = ended_late(spec, &open, (&(at..next.started_at), end), self.now) else {
+        let Some(ended) = resolve_retroactively(spec, &open, (&(at..next.started_at), end), self.now) else {
             return Ok(());
         };
 
@@ -166,13 +166,13 @@ impl<'a> Repairer<'a> {
     }
 
     /// Returns the reason why the results in `span` arrived late, or `None` if they were on time.
-    async fn delay(&self, tx: &mut Tx, span: &Range<Timestamp>) -> Result<Option<Delay>, StoreError> {
-        if self.claimed.mark.cause != Cause::Late {
+    async fn delay(&self, tx: &mut Tx, span: &Range<Timestamp>) -> Result<Option<DetectionDelay>, StoreError> {
+        if self.claimed.mark.cause != RecomputeCause::LateResults {
             return Ok(None);
         }
         let absences = presence::absences(tx, Role::Gateway, span.start, self.now).await?;
         let was_absent = absences.iter().any(|it| it.start < span.end && span.start < it.end);
-        Ok(Some(if was_absent { Delay::Absence } else { Delay::Connection }))
+        Ok(Some(if was_absent { DetectionDelay::ControlPlaneDown } else { DetectionDelay::AgentsDisconnected }))
     }
 }
 

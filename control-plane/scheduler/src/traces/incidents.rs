@@ -3,7 +3,7 @@
 use crate::limits::TRACE_QUEUE_MS;
 use hyperverge_control_base::clock;
 use hyperverge_control_core::ids::{IncidentId, MonitorId, OrganisationId};
-use hyperverge_control_core::trace::{KnownTrace, is_by_tcp, is_needed, serves};
+use hyperverge_control_core::trace::{ExistingTrace, uses_tcp, needs_trace, is_reusable};
 use hyperverge_control_store::traces::{self, Trace, TraceSource};
 use hyperverge_control_store::{Store, StoreError, Tx, monitors};
 use std::collections::BTreeMap;
@@ -37,7 +37,7 @@ pub(super) async fn ask(
 
     for Need { incident_id, number, source } in needs {
         let same = recent.entry((source.agent_id.clone(), source.address.clone())).or_default();
-        if let Some(shared) = same.iter().find(|trace| serves(trace.path.end, source.is_failing)) {
+        if let Some(shared) = same.iter().find(|trace| is_reusable(trace.path.outcome, source.is_failing)) {
             traces::attach(&mut tx, organisation_id, incident_id, number, shared).await?;
             continue;
         }
@@ -59,7 +59,7 @@ async fn needs(
 ) -> Result<Vec<Need>, StoreError> {
     let now = tx.now().await?;
     let specs = monitors::newest_specs(tx, organisation_id, monitor_ids).await?;
-    let ids: Vec<MonitorId> = specs.iter().filter(|(_, spec)| is_by_tcp(spec)).map(|(id, _)| *id).collect();
+    let ids: Vec<MonitorId> = specs.iter().filter(|(_, spec)| uses_tcp(spec)).map(|(id, _)| *id).collect();
     let incidents = traces::open_incidents(tx, organisation_id, &ids).await?;
     let sources = traces::sources(tx, organisation_id, ids).await?;
     let incident_ids = incidents.keys().copied().collect();
@@ -72,10 +72,10 @@ async fn needs(
             let known: Vec<_> = (stored.get(&incident_id).into_iter().flatten())
                 .filter(|trace| trace.region == source.region)
                 .filter_map(|it| {
-                    Some(KnownTrace { address: it.address.as_ref()?, end: it.path.end })
+                    Some(ExistingTrace { address: it.address.as_ref()?, outcome: it.path.outcome })
                 })
                 .collect();
-            if is_needed(&known, address, source.is_failing) {
+            if needs_trace(&known, address, source.is_failing) {
                 let number = i64::try_from(known.len()).unwrap_or(i64::MAX);
                 needs.push(Need { incident_id, number, source: source.clone() });
             }

@@ -2,7 +2,7 @@
 
 use hyperverge_control_base::clock;
 use hyperverge_control_core::ids::{MonitorId, RegionId};
-use hyperverge_control_core::series::Day;
+use hyperverge_control_core::series::DaySegment;
 use hyperverge_control_core::time::{Micros, TimeDelta, TimestampMicros};
 use hyperverge_control_scheduler::compaction::{self, Progress};
 use hyperverge_control_store::results::{
@@ -65,9 +65,9 @@ impl Watched {
             monitor_id: self.monitor,
             revision: 1,
             slot: due_us.div_euclid(Micros::from_secs(60)),
-            due_us,
-            started_us: due_us + Micros::from_micros(3_000),
-            ended_us: due_us + Micros::from_micros(53_000),
+            due: due_us,
+            started: due_us + Micros::from_micros(3_000),
+            ended: due_us + Micros::from_micros(53_000),
             outcome: if failed { 3 } else { 1 },
             reason: failed.then(|| "timeout_connect".to_owned()),
             ..NewResult::default()
@@ -154,11 +154,11 @@ async fn search_finds_every_failure_in_rows_and_packed_days_over_empty_pages() {
         for checks in checks
             .await
             .unwrap()
-            .chunk_by(|a, b| a.key().0.div_euclid(DAY_US) == b.key().0.div_euclid(DAY_US))
+            .chunk_by(|a, b| a.sort_key().0.div_euclid(DAY_US) == b.sort_key().0.div_euclid(DAY_US))
         {
-            let mut day = Day::default();
+            let mut day = DaySegment::default();
             day.add(checks.to_vec());
-            let packed = PackedDay::new(checks[0].key().0.div_euclid(DAY_US), &day);
+            let packed = PackedDay::new(checks[0].sort_key().0.div_euclid(DAY_US), &day);
             segments::put(&mut tx, series[0].id, packed).await.unwrap();
         }
         tx.execute("DELETE FROM checks WHERE due_us <= $1", params![*old.end()]).await.unwrap();
@@ -191,7 +191,7 @@ async fn results_read_the_same_before_and_after() {
         let series = series::of_monitor(&mut tx, organisation, monitor, None).await.unwrap();
         let from = watched.now_us - 24 * HOUR_US;
         let chart = charts::chart(&mut tx, &series[0], from, HOUR_US, 24).await.unwrap();
-        assert!(chart.points().iter().all(|point| point.checks == 60));
+        assert!(chart.into_points().iter().all(|point| point.checks == 60));
     })
     .await;
 }
@@ -249,12 +249,12 @@ async fn as_older_version(tx: &mut Tx, watched: &Watched, minutes: i64) {
             row.slot,
             Uuid::nil(),
             &watched.fixture.agent,
-            row.due_us,
-            row.started_us,
-            row.ended_us,
+            row.due,
+            row.started,
+            row.ended,
             row.outcome,
             row.reason,
-            row.due_us.to_millis()
+            row.due.to_millis()
         ];
         tx.execute(SQL, values).await.unwrap();
     }

@@ -26,8 +26,8 @@ async fn ask(fixture: &Fixture, expires_in: TimeDelta) -> NewConfirmation {
         region_id,
         agent_id: fixture.agent.clone(),
         host: "example.com".into(),
-        failures: 2,
-        asked_at: now,
+        max_failures: 2,
+        requested_at: now,
         expires_at: now + expires_in,
     };
     let regions = [(region_id, fixture.agent.clone())];
@@ -65,7 +65,7 @@ async fn an_order_is_signed_once_and_an_old_one_never() {
         assert_eq!(hex::encode(&order.agent_id), fixture.agent);
         assert_eq!(order.monitor_id, new.monitor_id.as_bytes().as_slice());
         let times = (order.asked_ms, order.expires_ms);
-        assert_eq!(times, (new.asked_at.as_millis(), new.expires_at.as_millis()));
+        assert_eq!(times, (new.requested_at.as_millis(), new.expires_at.as_millis()));
         assert_eq!((order.revision, order.failures), (1, 2));
 
         let mut tx = fixture.shared.store.read().await.unwrap();

@@ -146,7 +146,7 @@ async fn one_cause_is_one_notice_to_everybody_concerned_and_one_end() {
         scene.round().await;
         let notified = scene.outbox().await;
         assert_eq!(kinds(&notified[3..]), [("hook", Widened)]);
-        assert_eq!(notified[3].1.group.as_ref().unwrap().news, ["three"]);
+        assert_eq!(notified[3].1.group.as_ref().unwrap().new_members, ["three"]);
         let grown = notified[2].1.group.clone().unwrap();
         assert_eq!((notified[2].1.incident_id, grown.count), (lead.id, 3));
         assert_eq!(grown.title, "3 monitors on the host edge.example");
@@ -189,7 +189,7 @@ async fn the_evidence_of_a_notice_decides_the_same_again() {
         assert_eq!(input.candidates.len(), 2, "the third shares nothing");
         let then: Plan = serde_json::from_value(evidence["plan"].clone()).unwrap();
         let again = paging::plan(&input, Timestamp::from_millis(evidence["now"].as_i64().unwrap()));
-        assert_eq!(again.about(lead.id), then);
+        assert_eq!(again.for_incident(lead.id), then);
     })
     .await;
 }
@@ -305,7 +305,7 @@ async fn silence_suppresses_with_one_event_and_its_end_notifies_if_still_failing
         let row = tx.fetch_optional(sql, params![]).await.unwrap().unwrap();
         let now = tx.now().await.unwrap();
         assert!(
-            row.get::<Timestamp>("due_at").unwrap() <= now + paging::RECHECK_MS,
+            row.get::<Timestamp>("due_at").unwrap() <= now + paging::RECHECK_INTERVAL,
             "looked at again soon"
         );
 

@@ -90,7 +90,7 @@ async fn backtest_counts_an_escalated_outage_as_notified_once() {
         let (organisation_id, until) = (asked.scene.organisation(), tx.now().await.unwrap());
         let span = Span { organisation_id, monitor_id: shop, from: Timestamp::UNIX_EPOCH, until };
         let [outage] = history::outages(&mut tx, span, 9).await.unwrap().try_into().unwrap();
-        let pages: Vec<_> = outage.pages.iter().map(|it| (it.kind, it.regions.len())).collect();
+        let pages: Vec<_> = outage.notifications.iter().map(|it| (it.kind, it.regions.len())).collect();
         assert_eq!(pages, [(NoticeKind::Opened, 3), (NoticeKind::Resolved, 0)]);
     })
     .await;

@@ -121,10 +121,10 @@ async fn successor_ignores_state_of_distrusted_agent() {
             since: Some(now),
             failures: 2,
             successes: 0,
-            streak_began: Some(now),
-            newest_slot: 1,
-            newest_at: Some(now),
-            broken_at: None,
+            streak_started_at: Some(now),
+            latest_slot: 1,
+            latest_check_at: Some(now),
+            streak_broken_at: None,
             confirmation: None,
             observed_at: Some(now),
             reason: Some("dns_servfail".to_owned()),
@@ -156,8 +156,8 @@ async fn successor_ignores_state_of_distrusted_agent() {
         planner::round(&fixture.shared, holder).await.unwrap();
         let mut tx = fixture.shared.store.read().await.unwrap();
         let seat = states::watched(&mut tx, organisation, &[monitor]).await.unwrap().remove(0);
-        let seat = seat.seats.into_iter().next().unwrap();
-        assert_eq!(seat.held.unwrap().predecessor_through, None);
+        let seat = seat.regions.into_iter().next().unwrap();
+        assert_eq!(seat.assignment.unwrap().predecessor_complete_through, None);
         assert_eq!(seat.row.unwrap().state, RegionState::Unknown);
     })
     .await;
@@ -174,7 +174,7 @@ async fn a_monitor_waits_for_an_agent_that_offers_its_kind() {
             planner::round(&fixture.shared, holder).await.unwrap();
             let mut tx = fixture.shared.store.read().await.unwrap();
             let found = states::watched(&mut tx, fixture.organisation, &[monitor]).await.unwrap();
-            found.iter().flat_map(|monitor| &monitor.seats).any(|seat| seat.held.is_some())
+            found.iter().flat_map(|monitor| &monitor.regions).any(|seat| seat.assignment.is_some())
         };
         assert!(!is_assigned().await);
 

@@ -5,7 +5,7 @@
 
 use hyperverge_control_core::correlation::Scope;
 use hyperverge_control_core::notification::NoticeKind::{self, Opened, Resolved, Widened};
-use hyperverge_control_core::notification::route::Match;
+use hyperverge_control_core::notification::route::RouteMatcher;
 use hyperverge_control_core::paging::CauseKind;
 use hyperverge_control_store::groups::{self, StoredGroup};
 use hyperverge_control_store::{Store, params};
@@ -22,7 +22,7 @@ async fn scene(store: Store) -> Scene {
 /// Creates a fixture that routes local incidents to the `near` channel.
 async fn near(store: Store) -> Scene {
     let scene = Scene::new(store, 3).await;
-    scene.route("near", Match { scope: vec![Scope::Local], ..Match::default() }).await;
+    scene.route("near", RouteMatcher { scope: vec![Scope::Local], ..RouteMatcher::default() }).await;
     scene
 }
 

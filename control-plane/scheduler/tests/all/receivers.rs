@@ -5,7 +5,7 @@ use hyperverge_control_base::clock;
 use hyperverge_control_base::roles::Role;
 use hyperverge_control_core::ids::{MonitorId, ProcessId};
 use hyperverge_control_core::incident::IncidentState;
-use hyperverge_control_core::notification::{Circumstances, Message, compose};
+use hyperverge_control_core::notification::{DeliveryContext, Message, compose};
 use hyperverge_control_core::time::{TimeDelta, Timestamp};
 use hyperverge_control_store::{deliveries, monitors, params, presence};
 use hyperverge_protocol::monitor::MonitorSpec;
@@ -51,11 +51,11 @@ impl ApiScene {
         compose(
             &notice,
             None,
-            &Circumstances {
-                made_at: Timestamp::UNIX_EPOCH,
+            &DeliveryContext {
+                created_at: Timestamp::UNIX_EPOCH,
                 now: Timestamp::UNIX_EPOCH,
                 replayed: false,
-                standing: None,
+                incident_state: None,
             },
         )
     }

@@ -68,10 +68,10 @@ impl ApiScene {
             };
             let mut tx = self.scene.fixture.shared.store.read().await.unwrap();
             let outages = history::outages(&mut tx, span, 9).await.unwrap();
-            let pages = &outages[0].pages;
+            let pages = &outages[0].notifications;
             let kinds: Vec<NoticeKind> = pages.iter().map(|page| page.kind).collect();
             assert_eq!(kinds, [NoticeKind::Opened, NoticeKind::Resolved]);
-            assert!(outages[0].paged_at().is_some_and(|at| at >= outages[0].opened_at));
+            assert!(outages[0].first_notified_at().is_some_and(|at| at >= outages[0].opened_at));
             assert_eq!(pages[0].regions, ["eu-west"]);
         }
     }

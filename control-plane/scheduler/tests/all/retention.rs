@@ -110,8 +110,8 @@ async fn confirmations_are_deleted_with_their_results() {
                 region_id: regions[0].0,
                 agent_id: fixture.agent.clone(),
                 host: "example.com".into(),
-                failures: 2,
-                asked_at,
+                max_failures: 2,
+                requested_at: asked_at,
                 expires_at: asked_at + TimeDelta::from_mins(1),
             };
             confirmations::ask(&mut tx, fixture.organisation, &new, &regions).await.unwrap();
@@ -144,7 +144,7 @@ async fn what_explains_results_goes_with_them() {
                 .unwrap();
             agents::regain_trust(&mut tx, organisation, agents, at).await.unwrap();
             let (monitor_id, region_id) = (clock::new_id(), clock::new_id());
-            let (agent_id, reason) = ("it".to_owned(), SkipReason::Rested);
+            let (agent_id, reason) = ("it".to_owned(), SkipReason::Cooldown);
             let skipped = [SkippedConfirmation { monitor_id, region_id, agent_id, reason }];
             confirmations::record_skipped(&mut tx, organisation, &skipped, at).await.unwrap();
             presence::hear(&mut tx, Role::Gateway, clock::new_id(), at).await.unwrap();

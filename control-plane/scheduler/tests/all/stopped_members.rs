@@ -1,8 +1,8 @@
 //! Tests for group members that are deleted or disabled while failing.
 
 use crate::replay::ApiScene;
-use hyperverge_control_core::incident::Ending;
-use hyperverge_control_core::notification::{Circumstances, compose};
+use hyperverge_control_core::incident::ClosureReason;
+use hyperverge_control_core::notification::{DeliveryContext, compose};
 use hyperverge_control_core::time::TimeDelta;
 use hyperverge_control_services::evaluation;
 use hyperverge_control_store::monitors;
@@ -23,7 +23,7 @@ async fn end_of_group_reports_no_recovery_of_stopped_members() {
         asked.scene.see(&ids[..1], &[]).await;
         let mut tx = asked.scene.begin().await;
         let now = tx.now().await.unwrap();
-        for (id, ending) in [(ids[1], Ending::Deleted), (ids[2], Ending::Disabled)] {
+        for (id, ending) in [(ids[1], ClosureReason::Deleted), (ids[2], ClosureReason::Disabled)] {
             let spec = monitors::get(&mut tx, organisation, id).await.unwrap().unwrap().spec;
             evaluation::end(&mut tx, organisation, id, &spec, ending, now).await.unwrap();
         }
@@ -31,7 +31,7 @@ async fn end_of_group_reports_no_recovery_of_stopped_members() {
         assert_eq!(asked.after(TimeDelta::from_mins(1)).await, ["hook resolved one"]);
 
         let (_, notice) = asked.scene.outbox().await.pop().unwrap();
-        let on_time = Circumstances { made_at: now, now, replayed: false, standing: None };
+        let on_time = DeliveryContext { created_at: now, now, replayed: false, incident_state: None };
         let message = compose(&notice, None, &on_time);
         let end = ": 2 monitors were deleted or disabled, so the failure may go on";
         assert!(message.lead.ends_with(end), "{}", message.lead);

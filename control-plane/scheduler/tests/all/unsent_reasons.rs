@@ -5,7 +5,7 @@ use crate::replay::{ApiScene, at};
 use hyperverge_control_base::clock;
 use hyperverge_control_core::correlation::Scope;
 use hyperverge_control_core::ids::MonitorId;
-use hyperverge_control_core::notification::route::{Match, Route};
+use hyperverge_control_core::notification::route::{RouteMatcher, Route};
 use hyperverge_control_core::time::{TimeDelta, Timestamp};
 use hyperverge_control_store::params;
 use hyperverge_control_store::routes::{ROUTES, StoredRoute};
@@ -16,10 +16,10 @@ impl ApiScene {
     /// Routes single-region failures to a dedicated channel.
     async fn quiet_route(&self) {
         self.scene.channel("team", false).await;
-        let matches = Match { scope: vec![Scope::Local], ..Match::default() };
+        let matches = RouteMatcher { scope: vec![Scope::Local], ..RouteMatcher::default() };
         let route = Route {
             name: "quiet".to_owned(),
-            matches,
+            matcher: matches,
             channels: vec!["team".to_owned()],
             escalate: Vec::new(),
             hours: Vec::new(),

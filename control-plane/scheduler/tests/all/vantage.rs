@@ -3,7 +3,7 @@
 use hyperverge_control_core::correlation::{RegionState, StateRow};
 use hyperverge_control_core::ids::MonitorId;
 use hyperverge_control_core::notification::NoticeKind;
-use hyperverge_control_core::notification::route::Match;
+use hyperverge_control_core::notification::route::RouteMatcher;
 use hyperverge_control_core::subject::SubjectKind;
 use hyperverge_control_scheduler::correlator::{self, Correlator};
 use hyperverge_control_store::agents::{self, AgentState};
@@ -17,7 +17,7 @@ use serde_json::json;
 async fn what_one_agent_alone_fails_is_about_the_agent() {
     on_both(async |store| {
         let mut scene = Scene::new(store, 3).await;
-        let matches = Match { subject: vec![SubjectKind::Agent], ..Match::default() };
+        let matches = RouteMatcher { subject: vec![SubjectKind::Agent], ..RouteMatcher::default() };
         scene.route("fleet", matches).await;
         let mut all = Vec::new();
         for number in 0..5 {
@@ -147,7 +147,7 @@ async fn what_comes_in_while_an_agent_is_believed_again_stays() {
         let mut ingest = scene.begin().await;
         states::lock(&mut ingest, organisation, vec![all[0]]).await.unwrap();
         let now = ingest.now().await.unwrap();
-        let newer = StateRow { newest_slot: now.as_millis() / 60_000 + 7, ..failed(now, "status") };
+        let newer = StateRow { latest_slot: now.as_millis() / 60_000 + 7, ..failed(now, "status") };
         states::put_row(&mut ingest, organisation, all[0], region, &newer).await.unwrap();
 
         let shared = scene.fixture.shared.clone();
@@ -162,7 +162,7 @@ async fn what_comes_in_while_an_agent_is_believed_again_stays() {
         let standings = agents::standings(&mut tx, organisation).await.unwrap();
         assert!(standings.iter().all(|one| one.distrusted_at.is_none()), "believed again");
         let rows = states::rows(&mut tx, organisation, vec![all[0]]).await.unwrap();
-        assert_eq!(rows[0].2.newest_slot, newer.newest_slot, "the newest is not forgotten");
+        assert_eq!(rows[0].2.latest_slot, newer.latest_slot, "the newest is not forgotten");
         assert_eq!(rows[0].2.state, RegionState::Unknown, "and counts no more than the others");
     })
     .await;

@@ -5,7 +5,7 @@ mod subjects;
 use futures_util::future::BoxFuture;
 use hyperverge_control_core::ids::{GroupId, IncidentId, MonitorId, OrganisationId};
 use hyperverge_control_core::incident::Incident;
-use hyperverge_control_core::paging::{AlertSnapshot, RETURN_MS, RecipientResolver};
+use hyperverge_control_core::paging::{AlertSnapshot, RESUME_GRACE_PERIOD, RecipientResolver};
 use hyperverge_control_core::time::{TimeDelta, Timestamp};
 use hyperverge_control_store::alerts::marks::{self, StoredMark};
 use hyperverge_control_store::{
@@ -88,7 +88,7 @@ async fn related(
         next = named.into_iter().collect();
     }
 
-    snapshot.held = held.into_values().collect();
+    snapshot.sent = held.into_values().collect();
     Ok((snapshot, found_marks))
 }
 
@@ -100,22 +100,22 @@ async fn add_facts(
 ) -> Result<(), StoreError> {
     let paging = &mut snapshot.paging;
     let (incidents, ids) = (&paging.incidents, Vec::from_iter(paging.incidents.keys().copied()));
-    snapshot.waiting = intents::waiting_among(tx, organisation_id, ids.clone()).await?;
+    snapshot.pending = intents::waiting_among(tx, organisation_id, ids.clone()).await?;
     snapshot.outbox = alerts::outbox(tx, organisation_id, ids).await?;
 
-    let older: Vec<&Incident> = incidents.values().filter(|it| it.lacks_announcement()).collect();
+    let older: Vec<&Incident> = incidents.values().filter(|it| it.has_legacy_announcement()).collect();
     if !older.is_empty() {
         let decided =
             intents::decided_at(tx, organisation_id, older.iter().map(|it| it.id).collect())
                 .await?;
         let at = |it: &&Incident| (it.id, decided.get(&it.id).copied().unwrap_or(it.opened_at));
-        snapshot.announced_before = older.iter().map(at).collect();
+        snapshot.legacy_announcements = older.iter().map(at).collect();
     }
 
     let open: Vec<&Incident> = incidents.values().filter(|it| it.resolved_at.is_none()).collect();
     paging.affected = affected(tx, organisation_id, &open).await?;
-    snapshot.returned_at = presence::returned_at(tx, now - RETURN_MS, now).await?;
-    let doubted = open.iter().filter_map(|it| snapshot.returned_at.and(it.monitor_id()));
+    snapshot.resumed_at = presence::returned_at(tx, now - RESUME_GRACE_PERIOD, now).await?;
+    let doubted = open.iter().filter_map(|it| snapshot.resumed_at.and(it.monitor_id()));
     let doubted: Vec<MonitorId> = doubted.collect();
     paging.monitors = monitor_facts(tx, organisation_id, incidents, &doubted, now).await?;
     paging.objectives = objectives::of_incidents(tx, organisation_id, incidents).await?;
@@ -141,8 +141,8 @@ async fn add_pauses(
         let monitors = monitors.into_iter().collect();
         let by_monitor = suppressions::covering(tx, organisation_id, monitors, &range).await?;
         let by_incident = suppressions::of_incidents(tx, organisation_id, &range).await?;
-        snapshot.paused = by_monitor.into_iter().map(|(id, times)| (id.as_uuid(), times)).collect();
-        snapshot.paused.extend(by_incident.into_iter().map(|(id, times)| (id.as_uuid(), times)));
+        snapshot.suppressed_periods = by_monitor.into_iter().map(|(id, times)| (id.as_uuid(), times)).collect();
+        snapshot.suppressed_periods.extend(by_incident.into_iter().map(|(id, times)| (id.as_uuid(), times)));
     }
     Ok(())
 }

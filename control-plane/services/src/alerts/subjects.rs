@@ -3,7 +3,7 @@
 use hyperverge_control_core::correlation::{Scope, Verdict};
 use hyperverge_control_core::ids::{IncidentId, MonitorId, OrganisationId};
 use hyperverge_control_core::incident::Incident;
-use hyperverge_control_core::incident::fleet::is_absence;
+use hyperverge_control_core::incident::fleet::is_offline_cause;
 use hyperverge_control_core::paging::{AffectedMonitors, MonitorFacts};
 use hyperverge_control_core::subject::SubjectKind;
 use hyperverge_control_core::time::Timestamp;
@@ -33,10 +33,10 @@ pub async fn monitor_facts(
     let (mut in_doubt, mut revised, mut failed) =
         (BTreeSet::new(), BTreeMap::new(), BTreeMap::new());
     for monitor in states::watched(tx, organisation_id, speaking).await? {
-        in_doubt.extend(monitor.recent.is_in_doubt().then_some(monitor.monitor_id));
+        in_doubt.extend(monitor.recent_checks.is_rate_suspected().then_some(monitor.monitor_id));
         revised.extend(monitor.revised_at.map(|at| (monitor.monitor_id, at)));
-        failed.extend(monitor.failed_at(now).map(|at| (monitor.monitor_id, at)));
-        verdicts.insert(monitor.monitor_id, monitor.present_verdict(now));
+        failed.extend(monitor.quorum_failed_at(now).map(|at| (monitor.monitor_id, at)));
+        verdicts.insert(monitor.monitor_id, monitor.current_verdict(now));
     }
 
     let jobs = specs.iter().filter(|(_, spec)| spec.kind == Kind::Heartbeat);
@@ -50,7 +50,7 @@ pub async fn monitor_facts(
             recovered_at: states.get(&id).and_then(|state| state.recovered_at),
             revised_at: revised.remove(&id),
             failed_at: failed.remove(&id),
-            is_in_doubt: in_doubt.contains(&id),
+            is_intermittent: in_doubt.contains(&id),
             addresses: Default::default(),
             certificate: None,
             output: outputs.remove(&id),
@@ -68,7 +68,7 @@ pub async fn affected(
     waiting: &[&Incident],
 ) -> Result<BTreeMap<IncidentId, AffectedMonitors>, StoreError> {
     let offline = waiting.iter().filter(|one| {
-        let offline = one.scope == Scope::Global && is_absence(one.cause.as_deref());
+        let offline = one.scope == Scope::Global && is_offline_cause(one.cause.as_deref());
         one.monitor_id().is_none()
             && (offline
                 || matches!(
@@ -96,7 +96,7 @@ pub async fn affected(
         let region = incident.regions.first().map(|region| region.region.as_str());
         let is_private = regions.iter().any(|it| it.is_private && Some(&*it.name) == region);
         let monitors = all.iter().copied().filter(|(spec, _)| !(is_private && spec.runs_in_all_regions()));
-        (incident.id, AffectedMonitors::of(region.unwrap_or_default(), monitors))
+        (incident.id, AffectedMonitors::for_region(region.unwrap_or_default(), monitors))
     };
     Ok(offline.iter().map(of).collect())
 }

@@ -12,7 +12,7 @@ use hyperverge_control_base::clock;
 use hyperverge_control_base::keys::Keys;
 use hyperverge_control_core::client_address::Network;
 use hyperverge_control_core::ids::StatusPageId;
-use hyperverge_control_core::rate_limit::{Buckets, Rate};
+use hyperverge_control_core::rate_limit::{TokenBuckets, Rate};
 use hyperverge_control_core::status_page::PagePassword;
 use hyperverge_control_core::time::Timestamp;
 use std::collections::BTreeMap;
@@ -39,7 +39,7 @@ pub struct PageGuard {
     digests: RecentPasswords,
     /// Digests of verified passwords, keyed by the stored password hash.
     right: Mutex<BTreeMap<String, Digest>>,
-    guesses: Mutex<Buckets<(StatusPageId, Network)>>,
+    guesses: Mutex<TokenBuckets<(StatusPageId, Network)>>,
     began: Instant,
 }
 
@@ -49,7 +49,7 @@ impl Default for PageGuard {
             passwords: Passwords::with_turns(1),
             digests: RecentPasswords::default(),
             right: Mutex::default(),
-            guesses: Mutex::new(Buckets::new(THROTTLE_ENTRIES)),
+            guesses: Mutex::new(TokenBuckets::new(THROTTLE_ENTRIES)),
             began: clock::monotonic(),
         }
     }
@@ -67,7 +67,7 @@ impl PageGuard {
         entered: &str,
     ) -> Result<(), Refusal> {
         let now = clock::monotonic() - self.began;
-        lock(&self.guesses).take(visitor, RATE, now).map_err(Refusal::Wait)?;
+        lock(&self.guesses).try_acquire(visitor, RATE, now).map_err(Refusal::Wait)?;
         let result = match self.matches(stored, entered).await {
             Ok(true) => Ok(()),
             Ok(false) => return Err(Refusal::Wrong),

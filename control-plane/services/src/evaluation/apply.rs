@@ -28,7 +28,7 @@ pub async fn apply(
 ) -> Result<EvaluationSummary, StoreError> {
     let mut summary = write(tx, organisation_id, monitors, now).await?;
 
-    let warning = monitors.iter().filter(|one| one.changes.has_warning_left);
+    let warning = monitors.iter().filter(|one| one.changes.has_remaining_warning);
     let ids: Vec<MonitorId> = warning.map(|one| one.snapshot.state.monitor_id).collect();
     if !ids.is_empty() {
         let locked = states::lock(tx, organisation_id, ids).await?;
@@ -55,7 +55,7 @@ async fn write(
     let outlook = |one: &mut LoadedMonitor| Outlook {
         monitor_id: one.snapshot.state.monitor_id,
         unchanged_until: size.unchanged_until(one, now),
-        recent: one.changes.recent.take(),
+        recent: one.changes.recent_checks.take(),
     };
     let outlooks: Vec<Outlook> = monitors.iter_mut().map(outlook).collect();
 
@@ -80,17 +80,17 @@ async fn write(
         waits.extend(wait.map(|until| (monitor_id, until)));
         // The verdict history of heartbeat monitors is never recalculated.
         if monitor.snapshot.monitor.spec.kind != Kind::Heartbeat {
-            outdated.extend(monitor.changes.outdated.map(|since| (monitor_id, since)));
+            outdated.extend(monitor.changes.outdated_history.map(|since| (monitor_id, since)));
         }
 
         let Some(new) = incident_change(monitor)? else { continue };
         match &new.incident {
-            None if new.change.intent.is_some_and(|it| !it.quiet) => opened.push(monitor_id),
+            None if new.change.intent.is_some_and(|it| !it.is_low_priority) => opened.push(monitor_id),
             Some(known) if new.recovered_at.is_some() => {
                 let is_uncertain = monitor.changes.is_recovery_uncertain;
                 resolved.push(record::End { incident_id: known.id, monitor_id, is_uncertain });
             }
-            Some(_) if new.change.intent.is_some_and(|it| !it.quiet) => opened.push(monitor_id),
+            Some(_) if new.change.intent.is_some_and(|it| !it.is_low_priority) => opened.push(monitor_id),
             _ => {}
         }
         changes.push(new);

@@ -1,6 +1,6 @@
 //! Opens and resolves incidents for persistently failing notification channels.
 
-use hyperverge_control_core::incident::{Condition, Ending, channel as condition};
+use hyperverge_control_core::incident::{Condition, ClosureReason, channel as condition};
 use hyperverge_control_core::subject::SubjectKind;
 use hyperverge_control_core::time::Timestamp;
 use hyperverge_control_store::channels::Channel;
@@ -15,7 +15,7 @@ pub async fn report_no_more(
     channel: &Channel,
     now: Timestamp,
 ) -> Result<(), StoreError> {
-    follow(tx, channel, condition::unwatched(&channel.name, Ending::Deleted), now).await.map(drop)
+    follow(tx, channel, condition::unrecovered_condition(&channel.name, ClosureReason::Deleted), now).await.map(drop)
 }
 
 /// Opens or resolves a channel's incident. Returns `true` if the incident changed.
@@ -27,19 +27,19 @@ pub async fn evaluate_channel(
     let (organisation, name, id) = (channel.organisation_id, &channel.name, channel.id.to_string());
     let open = incidents::open_of(tx, organisation, SubjectKind::Channel, &id).await?;
     let condition = match (open, channel.failing_since) {
-        (Some(_), _) if !channel.is_wanted() => condition::unwatched(name, Ending::Disabled),
+        (Some(_), _) if !channel.is_wanted() => condition::unrecovered_condition(name, ClosureReason::Disabled),
         (Some((_, open)), None) => {
             let accepted_at = deliveries::last_accepted_at(tx, organisation, channel.id).await?;
-            condition::cleared(&open, name, accepted_at, now)
+            condition::cleared_condition(&open, name, accepted_at, now)
         }
         (open, Some(since))
             if channel.is_wanted()
                 && (open.is_some()
                     || channel.disabled.is_some()
-                    || now - since >= condition::FAILS_MS) =>
+                    || now - since >= condition::FAILURE_GRACE_PERIOD) =>
         {
             let last = deliveries::last_error(tx, organisation, channel.id).await?;
-            condition::failing(
+            condition::failing_condition(
                 name,
                 since,
                 &channel.disabled.clone().or(last).unwrap_or_default(),

@@ -6,7 +6,7 @@
 
 use super::LoadedMonitor;
 use hyperverge_control_base::clock;
-use hyperverge_control_core::correlation::confirmation::WINDOW_MS;
+use hyperverge_control_core::correlation::confirmation::RATE_LIMIT_WINDOW;
 use hyperverge_control_core::evaluation::{ConfirmationBudget, confirm};
 use hyperverge_control_core::ids::{MonitorId, OrganisationId};
 use hyperverge_control_core::time::Timestamp;
@@ -41,7 +41,7 @@ pub async fn ask(
     monitors: &[LoadedMonitor],
     now: Timestamp,
 ) -> Result<Confirmed, StoreError> {
-    let began = monitors.iter().filter(|monitor| monitor.changes.may_ask());
+    let began = monitors.iter().filter(|monitor| monitor.changes.may_need_confirmation());
     let ids: Vec<MonitorId> =
         began.clone().map(|monitor| monitor.snapshot.monitor.monitor_id).collect();
     let mut confirmed = Confirmed::default();
@@ -50,7 +50,7 @@ pub async fn ask(
     }
 
     let mut budget = recent(tx, organisation_id, now).await?;
-    let wanted = began.clone().filter(|one| budget.has_room(&one.snapshot.monitor, &one.changes));
+    let wanted = began.clone().filter(|one| budget.has_capacity(&one.snapshot.monitor, &one.changes));
     let wanted: Vec<MonitorId> = wanted.map(|one| one.snapshot.monitor.monitor_id).collect();
     // Only take the lock if a check may be requested. In a large outage, the budget is usually
     // exhausted.
@@ -59,11 +59,11 @@ pub async fn ask(
         budget = recent(tx, organisation_id, now).await?;
         budget.targets = confirmations::confirmation_targets(tx, organisation_id, wanted).await?;
     }
-    budget.newest = confirmations::newest(tx, organisation_id, ids, now).await?;
+    budget.latest_by_monitor = confirmations::newest(tx, organisation_id, ids, now).await?;
 
     let evaluated = began.map(|one| (&one.snapshot.monitor, &one.changes));
     let decided = confirm(evaluated, budget, &mut clock::new_id, now);
-    for (confirmation, regions) in &decided.asked {
+    for (confirmation, regions) in &decided.requested {
         confirmations::ask(tx, organisation_id, confirmation, regions).await?;
         confirmed.asked += 1;
     }
@@ -80,6 +80,6 @@ pub(super) async fn recent(
     organisation_id: OrganisationId,
     now: Timestamp,
 ) -> Result<ConfirmationBudget, StoreError> {
-    let recent = confirmations::recent(tx, organisation_id, now.saturating_sub(WINDOW_MS)).await?;
+    let recent = confirmations::recent(tx, organisation_id, now.saturating_sub(RATE_LIMIT_WINDOW)).await?;
     Ok(ConfirmationBudget { recent, ..ConfirmationBudget::default() })
 }

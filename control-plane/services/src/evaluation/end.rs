@@ -4,9 +4,9 @@
 use super::EvaluationSummary;
 use futures_util::future::BoxFuture;
 use hyperverge_control_core::correlation::Verdict;
-use hyperverge_control_core::evaluation::Outdated;
+use hyperverge_control_core::evaluation::OutdatedHistory;
 use hyperverge_control_core::ids::{MonitorId, OrganisationId};
-use hyperverge_control_core::incident::{Ending, end as end_incident};
+use hyperverge_control_core::incident::{ClosureReason, close_unrecovered as end_incident};
 use hyperverge_control_core::subject::SubjectKind;
 use hyperverge_control_core::time::Timestamp;
 use hyperverge_control_store::incidents::{self, NewChange, Subject};
@@ -24,7 +24,7 @@ pub async fn end(
     organisation_id: OrganisationId,
     monitor_id: MonitorId,
     spec: &MonitorSpec,
-    ending: Ending,
+    ending: ClosureReason,
     now: Timestamp,
 ) -> Result<EvaluationSummary, StoreError> {
     end_all(tx, organisation_id, &[(monitor_id, spec)], ending, now).await
@@ -35,7 +35,7 @@ pub fn end_all<'a>(
     tx: &'a mut Tx,
     organisation_id: OrganisationId,
     monitors: &'a [(MonitorId, &'a MonitorSpec)],
-    ending: Ending,
+    ending: ClosureReason,
     now: Timestamp,
 ) -> BoxFuture<'a, Result<EvaluationSummary, StoreError>> {
     Box::pin(async move {
@@ -46,7 +46,7 @@ pub fn end_all<'a>(
         let mut recovered: BTreeMap<MonitorId, Timestamp> =
             locked.iter().filter_map(|it| Some((it.monitor_id, it.recovered_at?))).collect();
 
-        let stops_checks = matches!(ending, Ending::Deleted | Ending::Disabled);
+        let stops_checks = matches!(ending, ClosureReason::Deleted | ClosureReason::Disabled);
         reset(tx, organisation_id, locked, now).await?;
         if stops_checks {
             states::unwatch(tx, organisation_id, ids.clone(), now).await?;
@@ -72,7 +72,7 @@ pub fn end_all<'a>(
                     "name": name, "labels": labels, "ending": ending, "open": open,
                 });
                 summary.note(name, &change);
-                if stops_checks && open.widest_down.is_some() {
+                if stops_checks && open.max_down_scope.is_some() {
                     ends.push(record::End {
                         incident_id: incident.id,
                         monitor_id,
@@ -120,7 +120,7 @@ async fn reset(
     states::set_verdicts(tx, organisation_id, &next).await?;
 
     let outdated =
-        next.iter().map(|it| (it.monitor_id, Outdated { from: now, is_late: false })).collect();
+        next.iter().map(|it| (it.monitor_id, OutdatedHistory { from: now, is_late: false })).collect();
     record::mark(
         tx,
         organisation_id,

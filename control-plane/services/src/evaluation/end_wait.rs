@@ -2,7 +2,7 @@
 
 use super::{EvaluationSummary, LoadedMonitor, apply, load};
 use futures_util::future::BoxFuture;
-use hyperverge_control_core::evaluation::{self as core, WaitRefusal};
+use hyperverge_control_core::evaluation::{self as core, ResolveFlappingError};
 use hyperverge_control_core::ids::OrganisationId;
 use hyperverge_control_core::time::TimeDelta;
 use hyperverge_control_store::incidents::Incident;
@@ -18,7 +18,7 @@ pub fn end_wait<'a>(
     incident: &'a Incident,
     by: &'a str,
     group_wait_ms: TimeDelta,
-) -> BoxFuture<'a, Result<Result<EvaluationSummary, WaitRefusal>, StoreError>> {
+) -> BoxFuture<'a, Result<Result<EvaluationSummary, ResolveFlappingError>, StoreError>> {
     Box::pin(async move {
         let locked =
             states::lock(tx, organisation_id, Vec::from_iter(incident.monitor_id())).await?;
@@ -31,10 +31,10 @@ pub fn end_wait<'a>(
             loaded.incident.as_ref().is_some_and(|active| active.id == incident.id)
         };
         let Some(monitor) = monitors.iter_mut().find(follows) else {
-            return Ok(Err(WaitRefusal::NotFlapping));
+            return Ok(Err(ResolveFlappingError::NotFlapping));
         };
 
-        match core::end_wait(&mut monitor.snapshot, by, group_wait_ms, now) {
+        match core::resolve_flapping(&mut monitor.snapshot, by, group_wait_ms, now) {
             Ok(changes) => monitor.changes = changes,
             Err(refusal) => return Ok(Err(refusal)),
         }

@@ -3,9 +3,9 @@
 use super::{EvaluationSummary, evaluate_locked};
 use futures_util::future::BoxFuture;
 use hyperverge_control_core::correlation::Verdict;
-use hyperverge_control_core::heartbeat::{Reported, Standing, standing};
+use hyperverge_control_core::heartbeat::{PingHistory, JobStatus, job_status};
 use hyperverge_control_core::ids::{MonitorId, OrganisationId};
-use hyperverge_control_core::incident::NO_DATA_AFTER_MS;
+use hyperverge_control_core::incident::NO_DATA_AFTER;
 use hyperverge_control_core::time::{TimeDelta, Timestamp};
 use hyperverge_control_store::heartbeats::JobReport;
 use hyperverge_control_store::states::{self, MonitorState};
@@ -29,7 +29,7 @@ pub fn evaluate_jobs(
         for (id, _, spec) in states::specs(tx, organisation_id, &ids).await? {
             let known = reported.get(&id).filter(|_| spec.kind == Kind::Heartbeat);
             let look_at =
-                known.map_or(Timestamp::MAX, |known| next_look(&standing(&spec, known, now), now));
+                known.map_or(Timestamp::MAX, |known| next_look(&job_status(&spec, known, now), now));
             heartbeats::look_at(tx, organisation_id, id, look_at).await?;
         }
         Ok(summary)
@@ -50,7 +50,7 @@ pub async fn add_report(
         return Ok(None);
     };
 
-    reported.take(&spec, report.kind, report.exit_code, report.at);
+    reported.record_ping(&spec, report.kind, report.exit_code, report.at);
     heartbeats::add(tx, job, report, &reported).await?;
     let now = tx.now().await?.max(report.at);
     summary.add(evaluate_jobs(tx, organisation_id, locked, group_wait_ms, now).await?);
@@ -74,7 +74,7 @@ pub async fn lock_job(
     let Some((reported, (.., spec))) = reported.zip(spec) else { return Ok(None) };
 
     let (now, mut summary) = (tx.now().await?, EvaluationSummary::default());
-    let Standing { fault, no_data, .. } = standing(&spec, &reported, at);
+    let JobStatus { fault, no_data, .. } = job_status(&spec, &reported, at);
     let is_up = locked.iter().any(|state| state.verdict == Verdict::Up);
     if is_up && spec.kind == Kind::Heartbeat && (fault.is_some() || no_data.is_some()) {
         summary = evaluate_jobs(tx, organisation_id, locked, group_wait_ms, now).await?;
@@ -88,13 +88,13 @@ pub async fn lock_job(
 pub struct LockedJob {
     pub locked: Vec<MonitorState>,
     pub spec: MonitorSpec,
-    pub reported: Reported,
+    pub reported: PingHistory,
     pub summary: EvaluationSummary,
 }
 
 /// Returns the next time at which the job's state could change or a no-data notification is due.
-fn next_look(standing: &Standing, now: Timestamp) -> Timestamp {
+fn next_look(standing: &JobStatus, now: Timestamp) -> Timestamp {
     let no_data = standing.no_data.as_ref();
-    let notified_at = no_data.map(|it| it.missing_since.saturating_add(NO_DATA_AFTER_MS));
-    notified_at.filter(|at| *at > now).map_or(standing.look_at, |at| at.min(standing.look_at))
+    let notified_at = no_data.map(|it| it.missing_since.saturating_add(NO_DATA_AFTER));
+    notified_at.filter(|at| *at > now).map_or(standing.next_change_at, |at| at.min(standing.next_change_at))
 }

@@ -4,7 +4,7 @@
 use super::{LoadedMonitor, confirm};
 use crate::limits::{HUGE_OUTAGE, LARGE_OUTAGE};
 use hyperverge_control_core::evaluation::{
-    ConfirmationBudget, Rechecks, unchanged_until, wait_for_regions,
+    ConfirmationBudget, RecheckAvailability, unchanged_until, wait_for_regions,
 };
 use hyperverge_control_core::ids::OrganisationId;
 use hyperverge_control_core::time::Timestamp;
@@ -34,11 +34,11 @@ impl OutageSize {
         Ok(Self::Large(confirm::recent(tx, organisation_id, now).await?))
     }
 
-    pub(super) fn rechecks(&self, one: &LoadedMonitor) -> Rechecks {
+    pub(super) fn rechecks(&self, one: &LoadedMonitor) -> RecheckAvailability {
         match self {
-            Self::Small => Rechecks::Possible,
-            Self::Large(budget) => budget.rechecks(&one.snapshot.monitor),
-            Self::Huge => Rechecks::Refused,
+            Self::Small => RecheckAvailability::Available,
+            Self::Large(budget) => budget.recheck_availability(&one.snapshot.monitor),
+            Self::Huge => RecheckAvailability::RateLimited,
         }
     }
 

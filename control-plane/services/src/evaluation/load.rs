@@ -41,7 +41,7 @@ pub async fn load(
         let state = states.remove(&monitor.monitor_id)?;
         let (incident, open) = open.remove(&monitor.monitor_id.to_string()).unzip();
         let delayed_until = delays.get(&monitor.monitor_id).copied();
-        let snapshot = MonitorSnapshot { monitor, state, incident: open, delayed_until };
+        let snapshot = MonitorSnapshot { monitor, state, incident: open, results_delayed_until: delayed_until };
         Some(LoadedMonitor { snapshot, incident, changes: MonitorChanges::default() })
     });
     Ok(loaded.collect())

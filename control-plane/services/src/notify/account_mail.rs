@@ -9,7 +9,7 @@ use crate::limits::{CHANNEL_TEST, DELIVERY_ERROR_CHARS};
 use crate::shared::Shared;
 use hyperverge_control_base::clock;
 use hyperverge_control_base::settings::Settings;
-use hyperverge_control_core::notification::{AttemptResult, Content, Message, Outgoing};
+use hyperverge_control_core::notification::{AttemptResult, Content, Message, OutgoingMessage};
 use hyperverge_control_store::users::User;
 use hyperverge_logging::warn;
 use hyperverge_trust::Roots;
@@ -56,7 +56,7 @@ pub async fn send_account_mail(
     mail: AccountMail,
 ) -> Result<(), AccountEmailError> {
     let senders = Senders::new(settings, roots)?;
-    let outgoing = Outgoing {
+    let outgoing = OutgoingMessage {
         id: clock::new_id(),
         channel_name: String::new(),
         recipient: mail.to,

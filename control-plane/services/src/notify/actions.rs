@@ -37,7 +37,7 @@ pub fn action_links(
     notice: &Notice,
     now: Timestamp,
 ) -> Vec<Link> {
-    if notice.kind == NoticeKind::Resolved || notice.collected.is_some() {
+    if notice.kind == NoticeKind::Resolved || notice.digest.is_some() {
         return Vec::new();
     }
 

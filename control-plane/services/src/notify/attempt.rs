@@ -15,8 +15,8 @@ use futures_util::FutureExt;
 use hyperverge_control_base::clock;
 use hyperverge_control_core::ids::{ChannelId, OrganisationId};
 use hyperverge_control_core::notification::{
-    AfterAttempt, AttemptResult, ChannelKind, Circumstances, Content, Next, Outgoing, compose,
-    in_time_zone,
+    DeliveryUpdate, AttemptResult, ChannelKind, DeliveryContext, Content, NextStep, OutgoingMessage, compose,
+    localise_times,
 };
 use hyperverge_control_core::time::Timestamp;
 use hyperverge_control_store::channels::Channel;
@@ -36,7 +36,7 @@ pub(super) struct Attempt {
     pub(super) kind: ChannelKind,
     /// The decrypted channel, or an error message if its secrets couldn't be decrypted.
     channel: Arc<Result<OpenChannel, String>>,
-    outgoing: Outgoing,
+    outgoing: OutgoingMessage,
     trace: Option<DeliveryTrace>,
 }
 
@@ -58,7 +58,7 @@ enum Run {
 /// A claimed delivery with the stored context needed to compose its message.
 pub(super) struct Known {
     claimed: Claimed,
-    circumstances: Circumstances,
+    circumstances: DeliveryContext,
     opening: Option<Opening>,
     reference: Option<Value>,
     trace: Option<DeliveryTrace>,
@@ -72,14 +72,14 @@ pub(super) async fn gather(
     now: Timestamp,
 ) -> Result<Known, StoreError> {
     let delivery = &claimed.delivery;
-    let mut circumstances = Circumstances {
-        made_at: delivery.created_at,
+    let mut circumstances = DeliveryContext {
+        created_at: delivery.created_at,
         now,
         replayed: delivery.replayed_at.is_some(),
-        standing: None,
+        incident_state: None,
     };
     if circumstances.late_by().is_some() {
-        circumstances.standing = deliveries::standing(tx, delivery).await?;
+        circumstances.incident_state = deliveries::standing(tx, delivery).await?;
     }
 
     let opening = match claimed.is_only {
@@ -87,7 +87,7 @@ pub(super) async fn gather(
         false => deliveries::opening_of(tx, delivery).await?,
     };
     let is_answer = !claimed.is_only
-        && delivery.notice.collected.is_none()
+        && delivery.notice.digest.is_none()
         && delivery.attempts < ANSWERING_ATTEMPTS;
     let reference = if is_answer { deliveries::reference_of(tx, delivery).await? } else { None };
     let trace = DeliveryTrace::read(tx, exporter, delivery).await?;
@@ -105,11 +105,11 @@ impl Attempt {
         let Known { claimed, circumstances, opening, reference, trace } = known;
         let delivery = &claimed.delivery;
         // A digest covers several incidents, so it has no opening notification to refer to.
-        let opening = if delivery.notice.collected.is_none() { opening } else { None };
+        let opening = if delivery.notice.digest.is_none() { opening } else { None };
         let is_old = opening.as_ref().map_or(delivery.is_old, |opening| opening.is_old);
         let (opening_id, opening) = opening.map(|opening| (opening.id, opening.notice)).unzip();
 
-        let mut outgoing = Outgoing {
+        let mut outgoing = OutgoingMessage {
             id: delivery.id,
             channel_name: channel.name.clone(),
             recipient: delivery.recipient.clone(),
@@ -128,7 +128,7 @@ impl Attempt {
             action_links(&shared.keys, public_url, place, &delivery.notice, made_at);
         channel.templates.apply(&mut outgoing);
         if let Some(zone) = &channel.time_zone {
-            in_time_zone(&mut outgoing.message, zone);
+            localise_times(&mut outgoing.message, zone);
         }
 
         Self { kind: channel.kind(), claimed: Arc::new(claimed), channel: opened, outgoing, trace }
@@ -152,10 +152,10 @@ pub(super) async fn run(
         Ok(channel) => tokio::select! {
             run = send(senders, channel, &attempt, deadline, &progress, cut_off) => run,
             () = lease::keep(shared, &attempt.claimed, pace.lease) => {
-                Run::Ended(AttemptResult::Unknown { why: "another process took it over".to_owned() })
+                Run::Ended(AttemptResult::Unknown { error: "another process took it over".to_owned() })
             }
         },
-        Err(why) => Run::Ended(AttemptResult::Failed { why: why.clone(), retry_after: None }),
+        Err(why) => Run::Ended(AttemptResult::Failed { error: why.clone(), retry_after: None }),
     };
 
     let kind = attempt.kind.as_str();
@@ -225,9 +225,9 @@ async fn send(
     };
 
     Run::Ended(if progress.may_have_arrived() {
-        AttemptResult::Unknown { why }
+        AttemptResult::Unknown { error: why }
     } else {
-        AttemptResult::Failed { why, retry_after: None }
+        AttemptResult::Failed { error: why, retry_after: None }
     })
 }
 
@@ -248,7 +248,7 @@ async fn record(
     match tokio::time::timeout(DELIVERY_RECORD, recording).await {
         Ok(Some((after, now))) => {
             tell(shared, attempt, label, &after, now);
-            after.quiet
+            after.channel_pause
         }
         Ok(None) => {
             warn!(delivery = %delivery.id, "a delivery's lease was lost before its outcome was recorded");
@@ -261,23 +261,23 @@ async fn record(
     }
 }
 
-fn tell(shared: &Shared, attempt: &Attempt, label: &str, after: &AfterAttempt, now: Timestamp) {
+fn tell(shared: &Shared, attempt: &Attempt, label: &str, after: &DeliveryUpdate, now: Timestamp) {
     let delivery = &attempt.claimed.delivery;
     let error = after.error.as_deref().unwrap_or_default();
     let kind = attempt.kind.as_str();
     let trace_id = attempt.trace.map(|it| it.context.trace_id_hex());
 
     match after.next {
-        Next::Delivered => {
+        NextStep::Delivered => {
             let delay = now.saturating_since(delivery.replayed_at.unwrap_or(delivery.created_at));
             let seconds = delay.to_std().as_secs_f64();
             shared.metrics.notifier_page_delay_seconds.observe(seconds);
             info!(delivery = %delivery.id, incident = %delivery.notice.incident_id, trace_id, kind, attempts = delivery.attempts, "delivered");
         }
-        Next::RetryAt(at) => {
+        NextStep::RetryAt(at) => {
             warn!(delivery = %delivery.id, incident = %delivery.notice.incident_id, trace_id, kind, attempts = delivery.attempts, label, error, again_in_ms = at.saturating_since(now).as_millis(), "a delivery failed and will be tried again");
         }
-        Next::Dead => {
+        NextStep::DeadLetter => {
             error!(delivery = %delivery.id, incident = %delivery.notice.incident_id, trace_id, kind, attempts = delivery.attempts, label, error, "a delivery is a dead letter");
         }
     }

@@ -15,7 +15,7 @@ use futures_util::FutureExt;
 use hyperverge_control_base::clock;
 use hyperverge_control_base::settings::Settings;
 use hyperverge_control_core::ids::{ChannelId, OrganisationId, ProcessId};
-use hyperverge_control_core::notification::{AfterAttempt, Next};
+use hyperverge_control_core::notification::{DeliveryUpdate, NextStep};
 use hyperverge_control_core::time::Timestamp;
 use hyperverge_control_store::channels::{self, Channel};
 use hyperverge_control_store::deliveries::{self, Claim, Claimed};
@@ -229,7 +229,7 @@ impl Notifier {
         };
 
         let places = if channel.failing_since.is_some() { 1 } else { limits::CHANNEL_DELIVERIES };
-        let places = places.min(channel.kind().info().connections);
+        let places = places.min(channel.kind().info().max_connections);
         let free = places.min(limits::DELIVERIES - self.running.len() + busy).saturating_sub(busy);
         if free == 0 {
             return Ok(());
@@ -242,7 +242,7 @@ impl Notifier {
             now,
             lease_ms: lease::milliseconds(self.pace.lease),
             limit: i64::try_from(free).unwrap_or(1),
-            is_read: channel.kind().info().is_read,
+            is_read: channel.kind().info().is_human_facing,
         };
         let mut gathered = Vec::new();
         let recipients = channel.config.recipients();
@@ -331,12 +331,12 @@ impl Notifier {
 }
 
 /// Returns the outcome that dead-letters a delivery whose recipient was removed from the channel.
-fn no_longer_notified(claimed: &Claimed) -> AfterAttempt {
-    AfterAttempt {
-        next: Next::Dead,
+fn no_longer_notified(claimed: &Claimed) -> DeliveryUpdate {
+    DeliveryUpdate {
+        next: NextStep::DeadLetter,
         outcome_unknown: claimed.was_unknown,
         error: Some("no longer a recipient of the channel".to_owned()),
         disable_channel: false,
-        quiet: None,
+        channel_pause: None,
     }
 }

@@ -14,7 +14,7 @@ use super::sender::{NotifyError, Progress};
 use hyperverge_control_base::settings::Settings;
 use hyperverge_control_base::settings::smtp_url::SmtpServer;
 use hyperverge_control_core::ids::DeliveryId;
-use hyperverge_control_core::notification::{AttemptResult, Outgoing};
+use hyperverge_control_core::notification::{AttemptResult, OutgoingMessage};
 use letter::LetterError;
 use lettre::message::{Mailbox, Message, MultiPart};
 use oauth::AccessTokens;
@@ -68,7 +68,7 @@ impl EmailSender {
         })
     }
 
-    pub(super) async fn send(&self, outgoing: &Outgoing, progress: &Progress) -> AttemptResult {
+    pub(super) async fn send(&self, outgoing: &OutgoingMessage, progress: &Progress) -> AttemptResult {
         let message = letter::write(outgoing, &self.from);
         self.deliver(message, outgoing.subscription.is_none(), progress).await
     }
@@ -89,7 +89,7 @@ impl EmailSender {
         is_urgent: bool,
         progress: &Progress,
     ) -> AttemptResult {
-        let failed = |why| AttemptResult::Failed { why, retry_after: None };
+        let failed = |why| AttemptResult::Failed { error: why, retry_after: None };
         let message = match message {
             Ok(message) => message,
             Err(error) => return failed(format!("no message: {error}")),

@@ -21,7 +21,7 @@ use hyperverge_control_base::clock;
 use hyperverge_control_base::settings::Secret;
 use hyperverge_control_core::ids::DeliveryId;
 use hyperverge_control_core::notification::{
-    AttemptResult, ChannelConfig, HttpAnswer, HttpRequest, Outgoing, redact_answer,
+    AttemptResult, ChannelConfig, HttpResponse, HttpRequest, OutgoingMessage, redact_response,
 };
 use hyperverge_control_core::time::{TimeDelta, Timestamp};
 use hyperverge_logging::debug;
@@ -43,7 +43,7 @@ const AGENT: &str = concat!("hyperverge/", env!("CARGO_PKG_VERSION"));
 pub(super) async fn post(
     connector: &Connector,
     channel: &OpenChannel,
-    outgoing: &Outgoing,
+    outgoing: &OutgoingMessage,
     request: HttpRequest,
     progress: &Progress,
 ) -> AttemptResult {
@@ -52,13 +52,13 @@ pub(super) async fn post(
         Err(result) => return result,
     };
     let said = answer.body.clone();
-    let result = channel.config.judge(answer);
+    let result = channel.config.classify_response(answer);
     if result != AttemptResult::Accepted {
         return result;
     }
 
-    progress.keep(channel.config.reference(outgoing, &said));
-    let Some(request) = channel.config.receipt(&said) else { return result };
+    progress.keep(channel.config.extract_reference(outgoing, &said));
+    let Some(request) = channel.config.receipt_request(&said) else { return result };
     let receipt = Box::pin(receipt(connector, channel, outgoing.id, request));
     tokio::time::timeout(RECEIPT, receipt).await.unwrap_or(result)
 }
@@ -72,7 +72,7 @@ async fn receipt(
 ) -> AttemptResult {
     loop {
         let answer = exchange(connector, channel, id, request.clone(), &Progress::default()).await;
-        if let Some(result) = answer.ok().and_then(|answer| channel.config.judge_receipt(&answer)) {
+        if let Some(result) = answer.ok().and_then(|answer| channel.config.classify_receipt(&answer)) {
             return result;
         }
         tokio::time::sleep(RECEIPT_POLL).await;
@@ -88,7 +88,7 @@ pub(super) async fn send(
     progress: &Progress,
 ) -> AttemptResult {
     match exchange(connector, channel, id, request, progress).await {
-        Ok(answer) => channel.config.judge(answer),
+        Ok(answer) => channel.config.classify_response(answer),
         Err(result) => result,
     }
 }
@@ -99,7 +99,7 @@ async fn exchange(
     id: DeliveryId,
     request: HttpRequest,
     progress: &Progress,
-) -> Result<HttpAnswer, AttemptResult> {
+) -> Result<HttpResponse, AttemptResult> {
     let url =
         parse_url(&request.url).map_err(|rule| failed(format!("the channel's url {rule}")))?;
     let request = build(&url, channel, id, request)
@@ -119,13 +119,13 @@ async fn exchange(
 
     let mut link =
         connect(connector, &url, Some(progress)).await.map_err(|why| match may_have_arrived {
-            true => AttemptResult::Unknown { why },
+            true => AttemptResult::Unknown { error: why },
             false => failed(why),
         })?;
     progress.sent();
     let response = link.send(&url, request).await;
     let response =
-        response.map_err(|error| AttemptResult::Unknown { why: format!("no answer: {error}") })?;
+        response.map_err(|error| AttemptResult::Unknown { error: format!("no answer: {error}") })?;
     Ok(finish(response, channel, link, (idle, origin)).await)
 }
 
@@ -135,7 +135,7 @@ async fn finish(
     channel: &OpenChannel,
     link: Link,
     (idle, origin): (&Idle, String),
-) -> HttpAnswer {
+) -> HttpResponse {
     let (answer, is_over) = read(response, &channel.config, link.may_quote).await;
     if is_over {
         idle.keep(origin, link);
@@ -227,7 +227,7 @@ async fn connect(
 }
 
 fn failed(why: String) -> AttemptResult {
-    AttemptResult::Failed { why, retry_after: None }
+    AttemptResult::Failed { error: why, retry_after: None }
 }
 
 fn build(
@@ -272,7 +272,7 @@ async fn read(
     response: http::Response<Incoming>,
     config: &ChannelConfig,
     may_quote: bool,
-) -> (HttpAnswer, bool) {
+) -> (HttpResponse, bool) {
     let status = response.status();
     let retry_after = retry_after(response.headers(), clock::wall_ms());
     let mut why = format!("answered {status}");
@@ -280,7 +280,7 @@ async fn read(
         why.push_str("; redirects are not followed");
     }
 
-    let (body, is_over) = match status.is_success() && !config.reads_answers() {
+    let (body, is_over) = match status.is_success() && !config.needs_response_body() {
         // The body isn't needed, so only read what arrived with the headers.
         true => {
             (String::new(), text(response.into_body()).now_or_never().is_some_and(|read| read.1))
@@ -288,11 +288,11 @@ async fn read(
         false => text(response.into_body()).await,
     };
 
-    let excerpt = super::attempt::one_line(&redact_answer(config, &body), DELIVERY_ERROR_CHARS);
+    let excerpt = super::attempt::one_line(&redact_response(config, &body), DELIVERY_ERROR_CHARS);
     if may_quote && !excerpt.is_empty() {
         why = format!("{why}: {excerpt}");
     }
-    (HttpAnswer { status: status.as_u16(), retry_after, body, why }, is_over)
+    (HttpResponse { status: status.as_u16(), retry_after, body, description: why }, is_over)
 }
 
 /// Parses the `Retry-After` header, which is either a number of seconds or an HTTP date.

@@ -5,7 +5,7 @@ use super::attempt::{error_chain, one_line};
 use crate::limits::DELIVERY_ERROR_CHARS;
 use crate::shared::Shared;
 use hyperverge_control_base::clock;
-use hyperverge_control_core::notification::{AfterAttempt, AttemptResult, Next, after_attempt};
+use hyperverge_control_core::notification::{DeliveryUpdate, AttemptResult, NextStep, plan_after_attempt};
 use hyperverge_control_core::time::Timestamp;
 use hyperverge_control_store::deliveries::{self, Claimed};
 use hyperverge_control_store::{StoreError, channels};
@@ -29,7 +29,7 @@ pub(super) struct Outcome {
 }
 
 /// What happens next to a delivery and when that was stored, or `None` if its lease was lost.
-pub(super) type Recorded = Option<(AfterAttempt, Timestamp)>;
+pub(super) type Recorded = Option<(DeliveryUpdate, Timestamp)>;
 
 /// Batches attempt results into shared transactions.
 #[derive(Debug, Default)]
@@ -106,14 +106,14 @@ async fn commit(shared: &Shared, outcomes: &[Outcome]) -> Result<Vec<Recorded>, 
     let after = |outcome: &Outcome| {
         let Outcome { claimed, result, .. } = outcome;
         let (attempts, rng) = (claimed.delivery.attempts, &mut clock::rng());
-        let mut after = after_attempt(attempts, claimed.was_unknown, result.clone(), now, rng);
+        let mut after = plan_after_attempt(attempts, claimed.was_unknown, result.clone(), now, rng);
         after.error = after.error.map(|why| one_line(&why, DELIVERY_ERROR_CHARS));
         after
     };
-    let decided: Vec<(&Outcome, AfterAttempt)> =
+    let decided: Vec<(&Outcome, DeliveryUpdate)> =
         outcomes.iter().map(|one| (one, after(one))).collect();
 
-    let is_delivered = |after: &AfterAttempt| after.next == Next::Delivered;
+    let is_delivered = |after: &DeliveryUpdate| after.next == NextStep::Delivered;
     let delivered = decided.iter().filter(|(_, after)| is_delivered(after));
     let delivered: Vec<&Claimed> = delivered.map(|(outcome, _)| &*outcome.claimed).collect();
     let settled = deliveries::finish_delivered(&mut tx, &delivered, now).await?;

@@ -7,7 +7,7 @@ use super::http;
 use crate::limits::FOLLOW_UP;
 use hyperverge_control_base::settings::Settings;
 use hyperverge_control_base::settings::smtp_url::SmtpUrlRule;
-use hyperverge_control_core::notification::{AttemptResult, Outgoing, Payload};
+use hyperverge_control_core::notification::{AttemptResult, OutgoingMessage, Payload};
 use hyperverge_logging::info;
 use hyperverge_protocol::egress::EgressViolation;
 use hyperverge_protocol::trace_context::{TRACEPARENT, TraceContext};
@@ -95,7 +95,7 @@ impl Senders {
     }
 
     /// Sends an email that isn't associated with a channel.
-    pub(super) async fn mail(&self, outgoing: &Outgoing, progress: &Progress) -> AttemptResult {
+    pub(super) async fn mail(&self, outgoing: &OutgoingMessage, progress: &Progress) -> AttemptResult {
         self.email.send(outgoing, progress).await
     }
 
@@ -103,7 +103,7 @@ impl Senders {
     pub(super) async fn send(
         &self,
         channel: &OpenChannel,
-        outgoing: &Outgoing,
+        outgoing: &OutgoingMessage,
         trace: Option<TraceContext>,
         progress: &Progress,
     ) -> AttemptResult {
@@ -113,14 +113,14 @@ impl Senders {
                 http::post(&self.connector, channel, outgoing, request, progress).await
             }
             // Box the future, so that the large SMTP session state isn't embedded in every attempt.
-            Payload::Mail => Box::pin(self.email.send(outgoing, progress)).await,
+            Payload::Email => Box::pin(self.email.send(outgoing, progress)).await,
         }
     }
 
     /// Edits the incident's original message after `outgoing` has been delivered, if the channel
     /// supports that.
-    pub(super) async fn follow_up(&self, channel: &OpenChannel, outgoing: &Outgoing) {
-        let Some(request) = channel.config.follow_up(outgoing) else { return };
+    pub(super) async fn follow_up(&self, channel: &OpenChannel, outgoing: &OutgoingMessage) {
+        let Some(request) = channel.config.follow_up_request(outgoing) else { return };
         let progress = Progress::default();
         let sending = http::send(&self.connector, channel, outgoing.id, request, &progress);
         match tokio::time::timeout(FOLLOW_UP, sending).await {

@@ -7,7 +7,7 @@ use crate::limits::{CHANNEL_TEST, DELIVERY_ERROR_CHARS};
 use crate::shared::Shared;
 use futures_util::future::join_all;
 use hyperverge_control_base::clock;
-use hyperverge_control_core::notification::{AttemptResult, Content, Message, Outgoing};
+use hyperverge_control_core::notification::{AttemptResult, Content, Message, OutgoingMessage};
 use hyperverge_control_store::channels::Channel;
 use std::net::IpAddr;
 
@@ -63,10 +63,10 @@ async fn send_one(
 ) -> AttemptResult {
     let opened = match OpenChannel::open(&shared.keys, channel, clock::wall_ms()) {
         Ok(opened) => opened,
-        Err(why) => return AttemptResult::Failed { why, retry_after: None },
+        Err(why) => return AttemptResult::Failed { error: why, retry_after: None },
     };
 
-    let outgoing = Outgoing {
+    let outgoing = OutgoingMessage {
         id: clock::new_id(),
         channel_name: channel.name.clone(),
         recipient: recipient.to_owned(),
@@ -86,7 +86,7 @@ async fn send_one(
             }
             result
         }
-        Err(_) => AttemptResult::Unknown { why: "no answer in time".to_owned() },
+        Err(_) => AttemptResult::Unknown { error: "no answer in time".to_owned() },
     }
 }
 

@@ -10,7 +10,7 @@ use super::sender::NotifyError;
 use crate::shared::Shared;
 use hyperverge_control_base::clock;
 use hyperverge_control_core::time::Timestamp;
-use hyperverge_control_core::watchdog::{Pulse, obstacle};
+use hyperverge_control_core::watchdog::{PipelineHealth, stall_reason};
 use hyperverge_control_store::{StoreError, pulse};
 use hyperverge_logging::warn;
 use std::sync::Arc;
@@ -46,7 +46,7 @@ async fn beat(shared: &Shared) -> Result<(), String> {
     }
 
     let pulse = read(shared).await.map_err(|error| format!("the database: {error}"))?;
-    if let Some(why) = obstacle(&pulse) {
+    if let Some(why) = stall_reason(&pulse) {
         return Err(why.to_owned());
     }
 
@@ -62,7 +62,7 @@ async fn beat(shared: &Shared) -> Result<(), String> {
     }
 }
 
-async fn read(shared: &Shared) -> Result<Pulse, StoreError> {
+async fn read(shared: &Shared) -> Result<PipelineHealth, StoreError> {
     let mut tx = shared.store.begin().await?;
     let now = tx.now().await?;
     let pulse = pulse::read(&mut tx, now).await?;
@@ -70,5 +70,5 @@ async fn read(shared: &Shared) -> Result<Pulse, StoreError> {
 
     let last = &shared.metrics.task_last_success_timestamp_seconds;
     let sent_at = last.with_label_values(&["delivery"]).get() * 1_000.0;
-    Ok(Pulse { outbox_age_ms: clock::wall_ms() - Timestamp::from_millis(sent_at as i64), ..pulse })
+    Ok(PipelineHealth { outbox_age: clock::wall_ms() - Timestamp::from_millis(sent_at as i64), ..pulse })
 }

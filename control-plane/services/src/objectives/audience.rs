@@ -3,9 +3,9 @@
 use hyperverge_control_core::correlation::{Scope, Verdict};
 use hyperverge_control_core::ids::{ChannelId, GroupId, IncidentId, MonitorId, OrganisationId};
 use hyperverge_control_core::incident::Incident;
-use hyperverge_control_core::notification::route::Facts;
+use hyperverge_control_core::notification::route::IncidentAttributes;
 use hyperverge_control_core::objective::ObjectiveSpec;
-use hyperverge_control_core::paging::{Reception, RecipientResolver};
+use hyperverge_control_core::paging::{AlertDeliveryStatus, RecipientResolver};
 use hyperverge_control_core::severity::Severity;
 use hyperverge_control_core::subject::SubjectKind;
 use hyperverge_control_core::uptime::OutageIncident;
@@ -24,7 +24,7 @@ pub struct Audience<'a> {
 impl<'a> Audience<'a> {
     /// Collects the channels that receive the SLO's alerts at any severity.
     pub fn of(spec: &ObjectiveSpec, recipients: &'a RecipientResolver) -> Self {
-        let facts = |severity| Facts {
+        let facts = |severity| IncidentAttributes {
             subject: SubjectKind::Objective,
             name: spec.name.clone(),
             labels: spec.labels.clone(),
@@ -33,7 +33,7 @@ impl<'a> Audience<'a> {
             scope: Scope::Global,
         };
         let channels = [Severity::Warning, Severity::Critical]
-            .map(|it| recipients.of(&spec.notify, &facts(it)));
+            .map(|it| recipients.resolve(&spec.notify, &facts(it)));
         Self {
             recipients,
             channels: channels.into_iter().flatten().collect(),
@@ -84,7 +84,7 @@ impl<'a> Audience<'a> {
         for (monitor, outage) in
             outages.iter_mut().flat_map(|(id, all)| all.iter_mut().map(move |it| (id, it)))
         {
-            let Some(incident) = stored.get(&outage.id).filter(|it| !it.lacks_announcement())
+            let Some(incident) = stored.get(&outage.id).filter(|it| !it.has_legacy_announcement())
             else {
                 continue;
             };
@@ -94,13 +94,13 @@ impl<'a> Audience<'a> {
             if outage.is_open
                 && let Some(spec) = specs.get(monitor)
             {
-                for channel in self.recipients.of(&spec.notify, &incident.facts(Some(&spec.labels)))
+                for channel in self.recipients.resolve(&spec.notify, &incident.match_attributes(Some(&spec.labels)))
                 {
-                    known.entry(channel).or_insert(Reception::Pending);
+                    known.entry(channel).or_insert(AlertDeliveryStatus::Pending);
                 }
             }
 
-            let knows = |id: &&ChannelId| known.get(id).is_some_and(|it| *it != Reception::Failed);
+            let knows = |id: &&ChannelId| known.get(id).is_some_and(|it| *it != AlertDeliveryStatus::Failed);
             let knowing: Vec<ChannelId> = self.channels.iter().filter(knows).copied().collect();
             outage.is_notified = !knowing.is_empty() && knowing.len() == self.channels.len();
             if !outage.is_notified {

@@ -7,9 +7,9 @@ pub use audience::Audience;
 
 use crate::limits::PASTS_READ;
 use hyperverge_control_core::ids::OrganisationId;
-use hyperverge_control_core::objective::burn::LOOK_BACK_MS;
-use hyperverge_control_core::objective::{MemberPast, ObjectivePast, ObjectiveSpec};
-use hyperverge_control_core::selection::Member;
+use hyperverge_control_core::objective::burn::MAX_BURN_WINDOW;
+use hyperverge_control_core::objective::{MemberHistory, ObjectiveHistory, ObjectiveSpec};
+use hyperverge_control_core::selection::SelectedMonitor;
 use hyperverge_control_core::time::{TimeDelta, Timestamp};
 use hyperverge_control_store::slow_days::SlowKey;
 use hyperverge_control_store::{Store, StoreError, pasts, suppressions};
@@ -21,11 +21,11 @@ use std::ops::Range;
 pub async fn past(
     store: &Store,
     organisation: OrganisationId,
-    (spec, members): (&ObjectiveSpec, &[Member<'_>]),
+    (spec, members): (&ObjectiveSpec, &[SelectedMonitor<'_>]),
     range: &Range<Timestamp>,
     mut audience: Option<&mut Audience<'_>>,
-) -> Result<ObjectivePast, StoreError> {
-    let (mut whole, recent) = (ObjectivePast::default(), range.end - LOOK_BACK_MS..range.end);
+) -> Result<ObjectiveHistory, StoreError> {
+    let (mut whole, recent) = (ObjectiveHistory::default(), range.end - MAX_BURN_WINDOW..range.end);
     for some in members.chunks(PASTS_READ) {
         let ids = Vec::from_iter(some.iter().map(|it| it.monitor.id));
         let mut tx = store.read().await?;
@@ -51,16 +51,16 @@ pub async fn past(
                 }
                 None => None,
             };
-            let member = MemberPast {
-                past: pasts.remove(&monitor).unwrap_or_default(),
+            let member = MemberHistory {
+                history: pasts.remove(&monitor).unwrap_or_default(),
                 slow,
-                selected: member.times(),
+                selected: member.time_ranges(),
                 suppressed: suppressed.remove(&monitor).unwrap_or_default(),
                 incidents: incidents.remove(&monitor).unwrap_or_default(),
             };
-            parts.push(ObjectivePast::of(spec, member, range.end));
+            parts.push(ObjectiveHistory::from_member(spec, member, range.end));
         }
-        whole = ObjectivePast::worst(&parts);
+        whole = ObjectiveHistory::merge_worst(&parts);
     }
 
     Ok(whole)

@@ -23,7 +23,7 @@ pub(super) async fn timeline(
     let (now, days) =
         (tx.now().await?, day_of(range.start)..=day_of(range.end - TimeDelta::MILLISECOND));
     let revisions = history::revisions(&mut tx, key.organisation, key.monitor, now).await?;
-    let policies = revisions.iter().map(|it| SlowPolicy::of(&it.spec, it.created_at));
+    let policies = revisions.iter().map(|it| SlowPolicy::from_spec(&it.spec, it.created_at));
     let Some(rule) = SlowRule::new(key.limit_ms, policies.collect()) else {
         return Ok(Timeline::default());
     };
@@ -44,7 +44,7 @@ pub(super) async fn timeline(
     }
     drop(tx);
 
-    let over = new.partition_point(|it| time_of(it.day).end + rule.margin_ms() <= now);
+    let over = new.partition_point(|it| time_of(it.day).end + rule.margin() <= now);
     if over > 0 {
         let mut tx = store.begin().await?;
         for day in &new[..over] {
@@ -54,7 +54,7 @@ pub(super) async fn timeline(
     }
 
     known.extend(new.into_iter().map(|it| (it.day, it)));
-    Ok(Timeline::worst(known.values().map(|it| &it.timeline)))
+    Ok(Timeline::merge_worst(known.values().map(|it| &it.timeline)))
 }
 
 /// Calculates the slow periods of consecutive `days`, given as `(day, check count)` pairs.
@@ -66,16 +66,16 @@ async fn calculate(
     now: Timestamp,
 ) -> Result<Vec<SlowDay>, StoreError> {
     let (first, last) = (time_of(days[0].0), time_of(days[days.len() - 1].0));
-    let read = first.start - rule.margin_ms()..last.end + rule.margin_ms();
+    let read = first.start - rule.margin()..last.end + rule.margin();
     let mut regions = Vec::new();
     for series in series::of_monitor(tx, key.organisation, key.monitor, None).await? {
         regions
-            .push(rule.region(&durations::timings(tx, series.id, &read).await?, now.min(read.end)));
+            .push(rule.region_timeline(&durations::timings(tx, series.id, &read).await?, now.min(read.end)));
     }
 
-    let whole = rule.monitor(regions, &(first.start..last.end.min(now + TimeDelta::MILLISECOND)));
+    let whole = rule.monitor_timeline(regions, &(first.start..last.end.min(now + TimeDelta::MILLISECOND)));
     let to_slow_day =
-        |&(day, checks)| SlowDay { day, checks, timeline: whole.within(&[time_of(day)]) };
+        |&(day, checks)| SlowDay { day, checks, timeline: whole.restrict_to(&[time_of(day)]) };
     Ok(days.iter().map(to_slow_day).collect())
 }
 

@@ -4,7 +4,7 @@ use super::figures::{ReportChecks, ReportFigures};
 use super::model::{
     Report, ReportCorrection, ReportGroup, ReportMonitor, ReportObjective, ReportOutage,
 };
-use hyperverge_control_core::audit::cell;
+use hyperverge_control_core::audit::escape_csv_cell;
 
 const FIGURES: &str = "uptime,measured_uptime,up_seconds,degraded_seconds,down_seconds,\
     unknown_seconds,maintenance_seconds,excluded_seconds,unchecked_seconds,outages,\
@@ -63,7 +63,7 @@ fn file(head: &str, rows: impl Iterator<Item = Vec<String>>) -> String {
 }
 
 fn text(value: &Option<impl ToString>) -> String {
-    value.as_ref().map(|value| cell(&value.to_string())).unwrap_or_default()
+    value.as_ref().map(|value| escape_csv_cell(&value.to_string())).unwrap_or_default()
 }
 
 fn numbers<const N: usize>(values: [Option<f64>; N]) -> String {
@@ -72,7 +72,7 @@ fn numbers<const N: usize>(values: [Option<f64>; N]) -> String {
 
 fn monitor(row: &ReportMonitor) -> Vec<String> {
     let labels = Vec::from_iter(row.labels.iter().map(|(name, value)| format!("{name}={value}")));
-    let (name, labels) = (cell(&row.name), cell(&labels.join(", ")));
+    let (name, labels) = (escape_csv_cell(&row.name), escape_csv_cell(&labels.join(", ")));
     vec![
         name,
         text(&row.title),
@@ -85,15 +85,15 @@ fn monitor(row: &ReportMonitor) -> Vec<String> {
 
 fn group(row: &ReportGroup) -> Vec<String> {
     vec![
-        cell(&row.label),
-        cell(&row.value),
+        escape_csv_cell(&row.label),
+        escape_csv_cell(&row.value),
         row.figures.monitors.to_string(),
         figures(&row.figures),
     ]
 }
 
 fn regions(monitor: &ReportMonitor) -> impl Iterator<Item = Vec<String>> {
-    monitor.regions.iter().map(|it| vec![cell(&monitor.name), cell(&it.region), checks(&it.checks)])
+    monitor.regions.iter().map(|it| vec![escape_csv_cell(&monitor.name), escape_csv_cell(&it.region), checks(&it.checks)])
 }
 
 fn objective(row: &ReportObjective) -> Vec<String> {
@@ -102,7 +102,7 @@ fn objective(row: &ReportObjective) -> Vec<String> {
     let seconds =
         numbers([budget.allowed_seconds, budget.bad_seconds, budget.unknown_seconds].map(Some));
     vec![
-        cell(&row.name),
+        escape_csv_cell(&row.name),
         text(&row.title),
         text(&row.latency),
         budget.status.to_string(),
@@ -116,7 +116,7 @@ fn outage(row: &ReportOutage) -> Vec<String> {
     let seconds =
         numbers([Some(row.counted_seconds), row.seconds_to_acknowledge, row.seconds_to_recover]);
     vec![
-        cell(&row.monitor),
+        escape_csv_cell(&row.monitor),
         start,
         end,
         row.added.to_string(),
@@ -128,7 +128,7 @@ fn outage(row: &ReportOutage) -> Vec<String> {
 
 fn correction(ReportCorrection { span, monitors, .. }: &ReportCorrection) -> Vec<String> {
     let [start, end] = [span.starts_at, span.ends_at].map(|at| text(&Some(at)));
-    vec![span.kind.to_string(), start, end, cell(&span.reason), cell(&monitors.join(", "))]
+    vec![span.kind.to_string(), start, end, escape_csv_cell(&span.reason), escape_csv_cell(&monitors.join(", "))]
 }
 
 fn figures(all: &ReportFigures) -> String {

@@ -1,6 +1,6 @@
 //! Statistics shown in report rows. Some are also returned by `GET /history`.
 
-use hyperverge_control_core::report::Tally;
+use hyperverge_control_core::report::ReportTotals;
 use hyperverge_control_core::series::Histogram;
 use hyperverge_control_core::time::TimeDelta;
 use hyperverge_control_core::uptime::TimeSpent;
@@ -66,7 +66,7 @@ pub(super) struct ReportChecks {
 
 impl From<&Histogram> for ReportChecks {
     fn from(checks: &Histogram) -> Self {
-        let counts = CheckCounts::new((checks.successes() + checks.failed, checks.failed));
+        let counts = CheckCounts::new((checks.success_count() + checks.failed, checks.failed));
         let [p50_ms, p95_ms, p99_ms] = [0.5, 0.95, 0.99]
             .map(|share| checks.quantile(share).map(|us| us.as_micros() as f64 / 1e3));
         Self { counts, p50_ms, p95_ms, p99_ms }
@@ -118,17 +118,17 @@ impl ReportFigures {
     }
 }
 
-impl From<&Tally> for ReportFigures {
-    fn from(tally: &Tally) -> Self {
+impl From<&ReportTotals> for ReportFigures {
+    fn from(tally: &ReportTotals) -> Self {
         Self {
-            monitors: tally.monitors,
-            time: tally.time.into(),
+            monitors: tally.monitor_count,
+            time: tally.time_spent.into(),
             measured: tally.measured.into(),
-            unchecked_seconds: seconds(tally.unchecked_ms),
+            unchecked_seconds: seconds(tally.unchecked),
             checks: (&tally.checks).into(),
-            outages: tally.outages,
-            mean_seconds_to_acknowledge: tally.to_acknowledge.ms().map(seconds),
-            mean_seconds_to_recover: tally.to_recover.ms().map(seconds),
+            outages: tally.outage_count,
+            mean_seconds_to_acknowledge: tally.time_to_acknowledge.mean().map(seconds),
+            mean_seconds_to_recover: tally.time_to_recover.mean().map(seconds),
         }
     }
 }

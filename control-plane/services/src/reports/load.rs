@@ -1,28 +1,28 @@
 //! Loads the report data for a batch of monitors.
 
 use hyperverge_control_core::ids::OrganisationId;
-use hyperverge_control_core::selection::Member;
+use hyperverge_control_core::selection::SelectedMonitor;
 use hyperverge_control_core::series::Histogram;
 use hyperverge_control_core::time::{TimeDelta, Timestamp};
-use hyperverge_control_core::uptime::{MonitorPast, OutageIncident};
+use hyperverge_control_core::uptime::{MonitorHistory, OutageIncident};
 use hyperverge_control_store::{Store, StoreError, durations, monitors, pasts, series};
 use std::ops::Range;
 
 /// The data that a report needs about one monitor.
 #[derive(Debug)]
 pub(super) struct LoadedMonitor<'a> {
-    pub(super) member: &'a Member<'a>,
+    pub(super) member: &'a SelectedMonitor<'a>,
     /// The monitor's current title, so that a title added after the period still appears in a
     /// customer's report.
     pub(super) title: Option<String>,
     /// The monitor's target at the end of the period.
     pub(super) target: Option<String>,
-    pub(super) past: MonitorPast,
+    pub(super) past: MonitorHistory,
     pub(super) incidents: Vec<OutageIncident>,
     pub(super) checks: Vec<RegionChecks>,
 }
 
-/// One region's checks during a single time range from [`Member::parts`].
+/// One region's checks during a single time range from [`SelectedMonitor::periods`].
 #[derive(Debug)]
 pub(super) struct RegionChecks {
     pub(super) region: String,
@@ -33,7 +33,7 @@ pub(super) struct RegionChecks {
 pub(super) async fn monitors<'a>(
     store: &Store,
     organisation: OrganisationId,
-    members: &'a [Member<'a>],
+    members: &'a [SelectedMonitor<'a>],
     period: &Range<Timestamp>,
     checks_until: Option<Timestamp>,
 ) -> Result<Vec<LoadedMonitor<'a>>, StoreError> {
@@ -52,7 +52,7 @@ pub(super) async fn monitors<'a>(
         let id = &member.monitor.id;
         for series in all_series.iter().filter(|it| it.monitor_id == *id) {
             let until = checks_until.unwrap_or(period.end);
-            for (time, _) in member.parts.iter().filter(|(time, _)| time.start < until) {
+            for (time, _) in member.periods.iter().filter(|(time, _)| time.start < until) {
                 wanted.push((series.id, time.start..time.end.min(until)));
                 owners.push((loaded.len(), series, time.start));
             }

@@ -32,7 +32,7 @@ use hyperverge_control_core::ids::OrganisationId;
 use hyperverge_control_core::notification::Labels;
 use hyperverge_control_core::objective::Budget;
 use hyperverge_control_core::report::ScheduleSpec;
-use hyperverge_control_core::selection::{KnownMonitor, Member, Selection};
+use hyperverge_control_core::selection::{KnownMonitor, SelectedMonitor, Selection};
 use hyperverge_control_core::time::{TimeDelta, Timestamp};
 use hyperverge_control_store::charts::SUMMARISED_FROM_US;
 use hyperverge_control_store::objectives::StoredObjective;
@@ -117,12 +117,12 @@ pub fn build<'a>(
         let now = tx.now().await?;
         drop(tx);
 
-        let mut members = request.selection().members(&known, period);
+        let mut members = request.selection().select(&known, period);
         if members.len() > REPORT_MONITORS {
             let rule = format!("must select at most {REPORT_MONITORS} monitors");
             return Err(ReportError::TooLarge(FieldProblem::new("label", rule)));
         }
-        members.sort_by_key(|it| (it.identity().name.clone(), it.monitor.id));
+        members.sort_by_key(|it| (it.latest_identity().name.clone(), it.monitor.id));
 
         let mut sums = Sums::new(request, &members).map_err(ReportError::TooLarge)?;
         let checks_until = request.checks_until(members.len(), now);
@@ -149,26 +149,26 @@ pub fn build<'a>(
 async fn judge(
     store: &Store,
     organisation: OrganisationId,
-    (known, reported): (&[KnownMonitor], &[Member<'_>]),
+    (known, reported): (&[KnownMonitor], &[SelectedMonitor<'_>]),
     period: &Range<Timestamp>,
 ) -> Result<Vec<ReportObjective>, StoreError> {
     let reported = BTreeMap::from_iter(reported.iter().map(|it| (it.monitor.id, it)));
     let is_reported =
-        |member: &Member<'_>| reported.get(&member.monitor.id).is_some_and(|it| it.covers(member));
+        |member: &SelectedMonitor<'_>| reported.get(&member.monitor.id).is_some_and(|it| it.covers(member));
     let all: Vec<StoredObjective> =
         definitions::find(&mut store.read().await?, organisation, None).await?;
 
     let mut judged = Vec::new();
     for StoredObjective { spec, .. } in all {
-        let mut members = spec.selection().members(known, period);
+        let mut members = spec.selection().select(known, period);
         members.retain(|it| is_reported(it) || it.monitor.existed_before(period.end));
         if members.is_empty() || !members.iter().all(is_reported) {
             continue;
         }
 
         let past = objectives::past(store, organisation, (&spec, &members), period, None).await?;
-        let budget = Budget::of(&past.corrected, spec.target, period, period.end);
-        if budget.time.known() == TimeDelta::ZERO
+        let budget = Budget::from_timeline(&past.corrected, spec.target, period, period.end);
+        if budget.time.known_time() == TimeDelta::ZERO
             && !members.iter().any(|it| it.monitor.existed_before(period.end))
         {
             continue;
@@ -180,8 +180,8 @@ async fn judge(
             target: spec.target.percent(),
             latency: spec.latency.map(|it| it.to_string()),
             count_maintenance: spec.count_maintenance,
-            budget: ErrorBudget::new(&budget, past.measured.spent(period.clone()).uptime()),
-            curve: budget.curve(&past.corrected, period),
+            budget: ErrorBudget::new(&budget, past.measured.time_spent(period.clone()).uptime()),
+            curve: budget.burn_down_curve(&past.corrected, period),
         });
     }
 

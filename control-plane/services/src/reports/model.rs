@@ -3,7 +3,7 @@
 use super::figures::{ReportFigures, ReportRegion, TimeByVerdict, seconds};
 use hyperverge_api_types::{CorrectedSpan, ErrorBudget, Timestamp as ApiTimestamp};
 use hyperverge_control_core::ids::IncidentId;
-use hyperverge_control_core::notification::in_words;
+use hyperverge_control_core::notification::explain_reason;
 use hyperverge_control_core::report::ReportedOutage;
 use hyperverge_control_core::time::Timestamp;
 use hyperverge_control_core::uptime::TimeSpent;
@@ -127,18 +127,18 @@ impl ReportOutage {
         Self {
             monitor: monitor.to_owned(),
             place,
-            started_at: ApiTimestamp::from(outage.time.start),
-            ended_at: Some(outage.time.end)
+            started_at: ApiTimestamp::from(outage.range.start),
+            ended_at: Some(outage.range.end)
                 .filter(|end| *end < Timestamp::MAX)
                 .map(ApiTimestamp::from),
-            counted_seconds: seconds(outage.counted_ms),
-            seconds_to_acknowledge: outage.acknowledged_after_ms.map(seconds),
-            seconds_to_recover: outage.recovered_after_ms.map(seconds),
-            added: outage.is_added,
+            counted_seconds: seconds(outage.downtime),
+            seconds_to_acknowledge: outage.acknowledged_after.map(seconds),
+            seconds_to_recover: outage.recovered_after.map(seconds),
+            added: outage.is_manual,
             cause: outage
                 .incident
                 .and_then(|incident| incident.cause.as_deref())
-                .map(|cause| in_words(cause).into()),
+                .map(|cause| explain_reason(cause).into()),
             incident: outage.incident.map(|it| it.id).map(IncidentId::as_uuid),
         }
     }

@@ -7,11 +7,11 @@ use super::model::{Report, ReportCorrection, ReportDay, ReportGroup, ReportMonit
 use crate::limits::{REPORT_DEFAULT_GROUPS, REPORT_GROUPS, REPORT_OUTAGES};
 use hyperverge_api_types::Timestamp as ApiTimestamp;
 use hyperverge_control_core::ids::CorrectionId;
-use hyperverge_control_core::report::{Tally, group_labels, label_values, outages};
-use hyperverge_control_core::selection::Member;
+use hyperverge_control_core::report::{ReportTotals, select_group_labels, count_label_values, list_outages};
+use hyperverge_control_core::selection::SelectedMonitor;
 use hyperverge_control_core::series::Histogram;
 use hyperverge_control_core::time::Timestamp;
-use hyperverge_control_core::uptime::{TimeSpent, overlap};
+use hyperverge_control_core::uptime::{TimeSpent, intersection};
 use hyperverge_protocol::problem::FieldProblem;
 use std::collections::BTreeMap;
 use std::ops::Range;
@@ -24,9 +24,9 @@ pub(super) struct Sums<'a> {
     request: &'a ReportRequest,
     /// The label keys to group monitors by.
     labels: Vec<&'a str>,
-    total: Tally,
+    total: ReportTotals,
     days: Vec<(Range<Timestamp>, TimeSpent)>,
-    groups: BTreeMap<(&'a str, &'a str), Tally>,
+    groups: BTreeMap<(&'a str, &'a str), ReportTotals>,
     regions: BTreeMap<String, Histogram>,
     monitors: Vec<ReportMonitor>,
     outages: Vec<ReportOutage>,
@@ -37,9 +37,9 @@ pub(super) struct Sums<'a> {
 impl<'a> Sums<'a> {
     pub(super) fn new(
         request: &'a ReportRequest,
-        members: &[Member<'a>],
+        members: &[SelectedMonitor<'a>],
     ) -> Result<Self, FieldProblem> {
-        let values = label_values(members);
+        let values = count_label_values(members);
         let labels = match request.group_by.as_deref() {
             Some(label) if values.get(label).is_some_and(|count| *count > REPORT_GROUPS) => {
                 return Err(FieldProblem::new(
@@ -49,14 +49,14 @@ impl<'a> Sums<'a> {
             }
             Some(label) => vec![label],
             None if request.is_public => Vec::new(),
-            None => group_labels(&values, REPORT_DEFAULT_GROUPS),
+            None => select_group_labels(&values, REPORT_DEFAULT_GROUPS),
         };
 
-        let days = request.calendar.days(&request.period).into_iter();
+        let days = request.calendar.split_into_days(&request.period).into_iter();
         Ok(Self {
             request,
             labels,
-            total: Tally::default(),
+            total: ReportTotals::default(),
             days: days.map(|day| (day, TimeSpent::default())).collect(),
             groups: BTreeMap::new(),
             regions: BTreeMap::new(),
@@ -68,10 +68,10 @@ impl<'a> Sums<'a> {
     }
 
     pub(super) fn add(&mut self, monitor: &LoadedMonitor<'a>) {
-        let (member, times) = (monitor.member, monitor.member.times());
-        let mut own = Tally::default();
+        let (member, times) = (monitor.member, monitor.member.time_ranges());
+        let mut own = ReportTotals::default();
         tally(&mut own, monitor, &times);
-        if own.time == TimeSpent::default()
+        if own.time_spent == TimeSpent::default()
             && !member.monitor.existed_before(self.request.period.end)
         {
             return;
@@ -79,7 +79,7 @@ impl<'a> Sums<'a> {
 
         tally(&mut self.total, monitor, &times);
         for label in &self.labels {
-            for (value, times) in member.times_by_value(label) {
+            for (value, times) in member.ranges_by_label_value(label) {
                 tally(self.groups.entry((label, value)).or_default(), monitor, &times);
             }
         }
@@ -87,13 +87,13 @@ impl<'a> Sums<'a> {
         let mut regions: BTreeMap<String, Histogram> = BTreeMap::new();
         for checks in &monitor.checks {
             for all in [&mut regions, &mut self.regions] {
-                all.entry(checks.region.clone()).or_default().add(&checks.histogram);
+                all.entry(checks.region.clone()).or_default().merge(&checks.histogram);
             }
         }
 
-        let timeline = monitor.past.corrected().within(&times);
+        let timeline = monitor.past.corrected_timeline().restrict_to(&times);
         let days = self.days.iter_mut().map(|(day, sum)| {
-            let time = timeline.spent(day.clone());
+            let time = timeline.time_spent(day.clone());
             *sum += time;
             time
         });
@@ -101,10 +101,10 @@ impl<'a> Sums<'a> {
 
         let row = ReportMonitor {
             id: Some(member.monitor.id.as_uuid()),
-            name: member.identity().name.clone(),
+            name: member.latest_identity().name.clone(),
             title: monitor.title.clone(),
             target: monitor.target.clone(),
-            labels: member.identity().labels.clone(),
+            labels: member.latest_identity().labels.clone(),
             deleted_at: member.monitor.deleted_at.map(ApiTimestamp::from),
             figures: (&own).into(),
             regions: regions.into_iter().map(ReportRegion::new).collect(),
@@ -118,14 +118,14 @@ impl<'a> Sums<'a> {
     /// Records a monitor's outages and corrections. Must be called before the monitor's row is
     /// pushed.
     fn add_events(&mut self, monitor: &LoadedMonitor<'_>, times: &[Range<Timestamp>]) {
-        let (place, name) = (self.monitors.len(), &monitor.member.identity().name);
-        let found = outages(&monitor.past, &monitor.incidents, times);
+        let (place, name) = (self.monitors.len(), &monitor.member.latest_identity().name);
+        let found = list_outages(&monitor.past, &monitor.incidents, times);
         self.outage_count += found.len();
         let listed = found.iter().take(REPORT_OUTAGES - self.outages.len());
         self.outages.extend(listed.map(|outage| ReportOutage::new((place, name), outage)));
 
         for one in &monitor.past.corrections {
-            if times.iter().any(|time| !overlap(time, &one.time).is_empty()) {
+            if times.iter().any(|time| !intersection(time, &one.time).is_empty()) {
                 let new = || ReportCorrection {
                     span: one.into(),
                     monitors: Vec::new(),
@@ -143,10 +143,10 @@ impl<'a> Sums<'a> {
         let ReportRequest { period, calendar, title, .. } = self.request;
         self.outages.sort_by_key(|outage| outage.started_at);
         let day = |(day, time): (Range<Timestamp>, TimeSpent)| ReportDay {
-            day: calendar.local(day.start).date().to_string(),
+            day: calendar.to_local(day.start).date().to_string(),
             time: time.into(),
         };
-        let group = |((label, value), tally): ((&str, &str), Tally)| ReportGroup {
+        let group = |((label, value), tally): ((&str, &str), ReportTotals)| ReportGroup {
             label: label.into(),
             value: value.into(),
             figures: (&tally).into(),
@@ -174,9 +174,9 @@ impl<'a> Sums<'a> {
     }
 }
 
-fn tally(sum: &mut Tally, monitor: &LoadedMonitor<'_>, times: &[Range<Timestamp>]) {
+fn tally(sum: &mut ReportTotals, monitor: &LoadedMonitor<'_>, times: &[Range<Timestamp>]) {
     sum.add_monitor(&monitor.past, &monitor.incidents, times);
     let within =
         monitor.checks.iter().filter(|it| times.iter().any(|time| time.contains(&it.starts_at)));
-    within.for_each(|it| sum.checks.add(&it.histogram));
+    within.for_each(|it| sum.checks.merge(&it.histogram));
 }

@@ -3,7 +3,7 @@
 use super::figures::ReportFigures;
 use super::model::{Report, ReportObjective};
 use hyperverge_control_core::time::{Micros, TimeDelta};
-use hyperverge_control_core::time_text::{self, elapsed};
+use hyperverge_control_core::time_text::{self, format_elapsed};
 
 const NEARLY_ALL: f64 = 0.99;
 const SMALLEST_SHARE: f64 = 0.000_01;
@@ -27,7 +27,7 @@ pub(super) fn promise(objective: &ReportObjective) -> String {
 }
 
 pub(super) fn percent(share: Option<f64>) -> String {
-    share.map_or("no data".to_owned(), |share| time_text::percent(share, 3))
+    share.map_or("no data".to_owned(), |share| time_text::format_percent(share, 3))
 }
 
 /// Formats `seconds` as a duration for a single monitor. For several monitors, uses a percentage of
@@ -44,10 +44,10 @@ pub(super) fn duration(seconds: impl Into<Option<f64>>) -> String {
     match seconds.into() {
         None | Some(0.0) => NONE.to_owned(),
         Some(..1.0) => "<1s".to_owned(),
-        Some(seconds) => elapsed(TimeDelta::from_millis((seconds * 1e3) as i64)),
+        Some(seconds) => format_elapsed(TimeDelta::from_millis((seconds * 1e3) as i64)),
     }
 }
 
 pub(super) fn latency(ms: Option<f64>) -> String {
-    ms.map_or(NONE.to_owned(), |ms| time_text::latency(Micros::from_micros((ms * 1e3) as i64)))
+    ms.map_or(NONE.to_owned(), |ms| time_text::format_latency(Micros::from_micros((ms * 1e3) as i64)))
 }

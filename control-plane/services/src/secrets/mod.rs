@@ -19,8 +19,8 @@ use crate::notify::{Connector, fetch_with};
 use futures_util::{StreamExt, stream};
 use hyperverge_control_base::settings::{SecretsSettings, Settings};
 use hyperverge_control_core::ids::OrganisationId;
-use hyperverge_control_core::secrets::named::normal_value;
-use hyperverge_control_core::secrets::source::{Manager, SecretSource};
+use hyperverge_control_core::secrets::named::normalise_value;
+use hyperverge_control_core::secrets::source::{SecretManagerKind, SecretSource};
 use hyperverge_protocol::monitor::AwsSigv4;
 use hyperverge_trust::Roots;
 use std::collections::BTreeMap;
@@ -90,7 +90,7 @@ impl Managers {
             return Err(SecretReadError::NotAllowed);
         }
         let value = self.read(source, Some(granted)).await?;
-        normal_value(&value).map_err(SecretReadError::InvalidValue)
+        normalise_value(&value).map_err(SecretReadError::InvalidValue)
     }
 
     /// Reads a secret from any manager.
@@ -106,11 +106,11 @@ impl Managers {
             return Err(SecretReadError::MissingSettings(keys));
         }
         let content = match source.manager {
-            Manager::File => file::read(source.path.clone(), granted).await?,
-            Manager::Vault => vault::read(self, &source.path).await?,
-            Manager::Aws => aws::read(self, &source.path).await?,
+            SecretManagerKind::File => file::read(source.path.clone(), granted).await?,
+            SecretManagerKind::Vault => vault::read(self, &source.path).await?,
+            SecretManagerKind::Aws => aws::read(self, &source.path).await?,
         };
-        source.select(content).map_err(SecretReadError::SelectKey)
+        source.extract_value(content).map_err(SecretReadError::SelectKey)
     }
 
     async fn send(

@@ -3,8 +3,8 @@
 use hyperverge_control_base::feasible;
 use hyperverge_control_base::keys::Keys;
 use hyperverge_control_core::ids::{ChannelId, MonitorId, OrganisationId, SecretId};
-use hyperverge_control_core::notification::fill_channel;
-use hyperverge_control_core::secrets::named::fill_monitor;
+use hyperverge_control_core::notification::resolve_channel_secrets;
+use hyperverge_control_core::secrets::named::substitute_monitor_secrets;
 use hyperverge_control_store::channel_secrets::{conceal_filled, whole_config};
 use hyperverge_control_store::named_secrets::uses::{self, Owner};
 use hyperverge_control_store::{StoreError, Tx, channels, monitors};
@@ -90,14 +90,14 @@ async fn renew(
             .await?);
         }
         return unfit(
-            fill_monitor(&spec, &secrets)
+            substitute_monitor_secrets(&spec, &secrets)
                 .map_or_else(|problems| problems, |resolved| feasible::key_problems(&resolved)),
         );
     }
 
     let Some(mut channel) = channel else { return Ok(()) };
     let Ok(config) = whole_config(keys, &channel) else { return Ok(()) };
-    match fill_channel(&config, &secrets) {
+    match resolve_channel_secrets(&config, &secrets) {
         Ok(filled) if writes => {
             (channel.config, channel.sealed_config) = conceal_filled(
                 keys,

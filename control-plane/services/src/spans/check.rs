@@ -95,25 +95,25 @@ impl TracedCheck {
     fn export_root(&self, exporter: &Exporter, names: &Names) {
         let Self { origin, row, .. } = self;
         let outcome = history::outcome(row.outcome);
-        Span::new("check", self.context, None, time(row.started_us))
+        Span::new("check", self.context, None, time(row.started))
             .kind(SpanKind::Client)
             .with("hyperverge.organisation.id", origin.organisation_id.to_string())
             .with("hyperverge.monitor.id", row.monitor_id.to_string())
             .with_some("hyperverge.monitor.name", names.get(&row.monitor_id.as_uuid()).cloned())
             .with_some("hyperverge.region", names.get(&origin.region_id.as_uuid()).cloned())
             .with("hyperverge.agent.id", origin.agent_id.clone())
-            .with("hyperverge.check.confirmation", row.burst_index > 0)
+            .with("hyperverge.check.confirmation", row.confirmation_index > 0)
             .with("hyperverge.check.outcome", Word::from(outcome).to_string())
             .with_some("hyperverge.check.reason", row.reason.clone())
             .with_some("hyperverge.check.status", row.status)
             .error(row.reason.as_deref().filter(|_| outcome == Outcome::Fail))
-            .end(exporter, time(row.ended_us));
+            .end(exporter, time(row.ended));
     }
 
     /// Exports one span per phase. Results only store durations, so the phases are laid out back to
     /// back.
     fn export_phases(&self, exporter: &Exporter) {
-        let mut at_us = self.row.started_us;
+        let mut at_us = self.row.started;
         for (name, duration_us) in PHASES.into_iter().zip(self.row.phases_us()) {
             let Some(duration_us) = duration_us else { continue };
             Span::new(name, self.context.child(name.as_bytes()), Some(self.context), time(at_us))

@@ -91,7 +91,7 @@ impl StoredChecks {
             let is_recovery = matches!(event.kind, EventKind::Resolved | EventKind::Narrowed);
             let checks = by_monitor.get(&event.monitor_id).into_iter().flatten();
             let cause =
-                checks.max_by_key(|(_, row)| (row.reason.is_none() == is_recovery, row.started_us));
+                checks.max_by_key(|(_, row)| (row.reason.is_none() == is_recovery, row.started));
             let Some((origin, row)) = cause else { continue };
             let check = context(origin, row);
             self.events.entry(check.trace_id).or_default().push(*event);
@@ -147,5 +147,5 @@ fn context(origin: &Origin, row: &NewResult) -> TraceContext {
             origin.region_id.as_bytes(),
         )
     });
-    seed.context_for_check(row.slot, row.burst_id.as_uuid(), row.burst_index)
+    seed.context_for_check(row.slot, row.confirmation_id.as_uuid(), row.confirmation_index)
 }

@@ -2,7 +2,7 @@
 
 use super::html::percent;
 use super::post_marks;
-use hyperverge_control_core::status_page::{DAYS, Day, PartStanding, Standing};
+use hyperverge_control_core::status_page::{HISTORY_DAYS, DailyUptime, ComponentStatus, PageSnapshot};
 use hyperverge_protocol::date::utc;
 use maud::{Markup, html};
 
@@ -15,7 +15,7 @@ const LEAST: f64 = 0.35;
 /// Defines the mask drawn over every bar, with a rounded hole for each day.
 pub(super) fn grid() -> Markup {
     let hole = |day: i64| format!("M{} 2q0-2 2-2h4q2 0 2 2v40q0 2-2 2h-4q-2 0-2-2z", day * 10 + 1);
-    let holes: String = (0..DAYS).map(hole).collect();
+    let holes: String = (0..HISTORY_DAYS).map(hole).collect();
     html! {
         svg class="defs" aria-hidden="true" {
             defs { path id="days" fill-rule="evenodd" d={ "M-9-9h920v70h-920z" (holes) } {} }
@@ -24,13 +24,13 @@ pub(super) fn grid() -> Markup {
 }
 
 /// Renders a component's uptime bar. Narrow screens show only the most recent half.
-pub(super) fn days(standing: &Standing, part: &PartStanding) -> Markup {
+pub(super) fn days(standing: &PageSnapshot, part: &ComponentStatus) -> Markup {
     let Some(uptime) = part.uptime.map(percent) else { return Markup::default() };
     let placed: Vec<_> = part.days.iter().enumerate().collect();
     html! {
         div class="bar" {
             svg class="days" viewBox="0 0 900 44" preserveAspectRatio="none" role="img"
-                aria-label={ (uptime) " up in " (DAYS) " days" } {
+                aria-label={ (uptime) " up in " (HISTORY_DAYS) " days" } {
                 rect width="900" height="44" {}
                 @for run in placed.split(|(_, day)| !day.is_unknown).filter(|run| !run.is_empty()) {
                     rect class="none" x=(run[0].0 * DAY_WIDTH) width=(run.len() * DAY_WIDTH) height="44" { title { "No data" } }
@@ -41,25 +41,25 @@ pub(super) fn days(standing: &Standing, part: &PartStanding) -> Markup {
             (post_marks::marks(standing, part))
         }
         div class="legend" {
-            span class="wide" { (DAYS) " days ago" }
-            span class="narrow" { (DAYS / 2) " days ago" }
-            span { b { (uptime) } " uptime" span class="narrow" { " in " (DAYS) " days" } }
+            span class="wide" { (HISTORY_DAYS) " days ago" }
+            span class="narrow" { (HISTORY_DAYS / 2) " days ago" }
+            span { b { (uptime) } " uptime" span class="narrow" { " in " (HISTORY_DAYS) " days" } }
             span { "Today" }
         }
     }
 }
 
-fn trouble(place: usize, day: &Day) -> Markup {
+fn trouble(place: usize, day: &DailyUptime) -> Markup {
     let block = |kind: &str, share: f64, words: &str| {
         let height = (HEIGHT * (LEAST + (1.0 - LEAST) * share)).round();
         html! {
             rect class=(kind) x=(place * DAY_WIDTH) y=(HEIGHT - height) width=(DAY_WIDTH) height=(height) {
-                title { (utc(day.begins_at.as_millis()).strftime("%-d %b")) ": " (words) }
+                title { (utc(day.starts_at.as_millis()).strftime("%-d %b")) ": " (words) }
             }
         }
     };
     html! {
-        @if day.degraded > 0.0 { (block("degraded", day.down + day.degraded, "degraded")) }
-        @if day.down > 0.0 { (block("down", day.down, &format!("{} up", percent(1.0 - day.down)))) }
+        @if day.degraded_fraction > 0.0 { (block("degraded", day.down_fraction + day.degraded_fraction, "degraded")) }
+        @if day.down_fraction > 0.0 { (block("down", day.down_fraction, &format!("{} up", percent(1.0 - day.down_fraction)))) }
     }
 }

@@ -11,7 +11,7 @@ use flate2::write::GzEncoder;
 use hyperverge_control_base::clock;
 use hyperverge_control_base::settings::ServerSettings;
 use hyperverge_control_core::ids::StatusPageId;
-use hyperverge_control_core::status_page::{Standing, StatusPage};
+use hyperverge_control_core::status_page::{PageSnapshot, StatusPage};
 use hyperverge_control_store::{Store, StoreError, organisations, status_pages};
 use hyperverge_logging::warn;
 use sha2::{Digest, Sha256};
@@ -37,7 +37,7 @@ impl Made {
     fn new(
         id: StatusPageId,
         page: StatusPage,
-        standing: &Standing,
+        standing: &PageSnapshot,
         times: KeptTimes,
         public_url: &str,
     ) -> Self {

@@ -1,13 +1,13 @@
 //! Renders a component's uptime corrections, alongside its measured uptime.
 
 use super::html::{moment, percent};
-use hyperverge_control_core::status_page::PartStanding;
+use hyperverge_control_core::status_page::ComponentStatus;
 use hyperverge_control_core::uptime::CorrectionKind;
 use maud::{Markup, html};
 
 const FORMAT: &str = "%-d %b, %H:%M UTC";
 
-pub(super) fn details(part: &PartStanding) -> Markup {
+pub(super) fn details(part: &ComponentStatus) -> Markup {
     html! {
         @if !part.corrections.is_empty() {
             details class="corrections" {

@@ -3,7 +3,7 @@
 use hyperverge_control_core::correlation::Verdict;
 use hyperverge_control_core::ids::{MonitorId, OrganisationId, StatusPageId};
 use hyperverge_control_core::status_page::{
-    DAYS, MonitorFacts, RegionTimes, ResponseTimes, Standing, StatusPage, TIMED_PARTS, standing,
+    HISTORY_DAYS, MonitorFacts, RegionResponseTimes, ResponseTimes, PageSnapshot, StatusPage, MAX_CHARTED_COMPONENTS, build_snapshot,
 };
 use hyperverge_control_core::time::TimeDelta;
 use hyperverge_control_store::incidents::{self, Incident};
@@ -20,7 +20,7 @@ const HALF_HOUR_MS: TimeDelta = TimeDelta::from_mins(30);
 pub(super) async fn standing_of(
     store: &Store,
     name: &str,
-) -> Result<Option<(OrganisationId, StoredPage, Standing)>, StoreError> {
+) -> Result<Option<(OrganisationId, StoredPage, PageSnapshot)>, StoreError> {
     let mut tx = store.read().await?;
     let Some((organisation, stored)) = status_pages::at_address(&mut tx, name).await? else {
         return Ok(None);
@@ -36,8 +36,8 @@ pub(super) async fn response_times(
     organisation: OrganisationId,
     page: &StatusPage,
 ) -> Result<ResponseTimes, StoreError> {
-    let firsts = page.parts().filter_map(|part| Some((&part.name, part.monitors.first()?)));
-    let firsts: Vec<_> = firsts.take(TIMED_PARTS).collect();
+    let firsts = page.components().filter_map(|part| Some((&part.name, part.monitors.first()?)));
+    let firsts: Vec<_> = firsts.take(MAX_CHARTED_COMPONENTS).collect();
     let names = firsts.iter().map(|(_, monitor)| (*monitor).clone()).collect();
     let ids = monitors::ids_of(tx, organisation, names).await?;
     let all = series::of_monitors(tx, organisation, ids.values().copied().collect()).await?;
@@ -52,9 +52,9 @@ pub(super) async fn response_times(
             let Some(one) = all.iter().find(is_it) else { continue };
             let chart =
                 charts::chart(tx, one, from.to_micros(), HALF_HOUR_MS.to_micros(), 48).await?;
-            let half_hours = Vec::from_iter(chart.points().into_iter().map(|point| point.p50));
+            let half_hours = Vec::from_iter(chart.into_points().into_iter().map(|point| point.p50));
             if half_hours.iter().any(Option::is_some) {
-                let times = RegionTimes { label: public.label.clone(), half_hours };
+                let times = RegionResponseTimes { label: public.label.clone(), half_hour_medians: half_hours };
                 found.entry(part.clone()).or_default().push(times);
             }
         }
@@ -67,10 +67,10 @@ pub(super) async fn now(
     tx: &mut Tx,
     organisation: OrganisationId,
     (page, stored): (&StatusPage, Option<StatusPageId>),
-) -> Result<Standing, StoreError> {
+) -> Result<PageSnapshot, StoreError> {
     let now = tx.now().await?;
-    let range = now - DAYS * DAY_MS..now;
-    let mut names: Vec<String> = page.monitors().into_iter().collect();
+    let range = now - HISTORY_DAYS * DAY_MS..now;
+    let mut names: Vec<String> = page.monitor_names().into_iter().collect();
     let mut ids = monitors::ids_of(tx, organisation, names.clone()).await?;
     names.retain(|name| !ids.contains_key(name));
     ids.extend(monitors::deleted_ids_of(tx, organisation, &names, range.start).await?);
@@ -80,7 +80,7 @@ pub(super) async fn now(
     let mut pasts =
         pasts::read(tx, organisation, &all, &(range.start..now + TimeDelta::MILLISECOND)).await?;
     let open = incidents::open_of_monitors(tx, organisation, &all).await?;
-    let failing = verdicts.values().filter(|state| state.verdict.gravity() > 0);
+    let failing = verdicts.values().filter(|state| state.verdict.severity_rank() > 0);
     let failing =
         failing.map(|state| state.monitor_id).chain(open.iter().filter_map(Incident::monitor_id));
     let failing = Vec::from_iter(failing.collect::<BTreeSet<MonitorId>>());
@@ -98,9 +98,9 @@ pub(super) async fn now(
             evaluation: watched
                 .iter()
                 .find(|it| it.monitor_id == id)
-                .map(|it| it.vote(now, verdict)),
-            incidents: open.iter().filter(|it| it.monitor_id() == Some(id)).cloned().collect(),
-            past: pasts.remove(&id).unwrap_or_default(),
+                .map(|it| it.compute_verdict(now, verdict)),
+            open_incidents: open.iter().filter(|it| it.monitor_id() == Some(id)).cloned().collect(),
+            history: pasts.remove(&id).unwrap_or_default(),
         };
         (name, facts)
     });
@@ -110,5 +110,5 @@ pub(super) async fn now(
         Some(id) => status_pages::posts(tx, organisation, id, range.start).await?,
         None => Vec::new(),
     };
-    Ok(standing(page, &facts, posts, now))
+    Ok(build_snapshot(page, &facts, posts, now))
 }

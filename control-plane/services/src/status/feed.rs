@@ -3,30 +3,30 @@
 use super::html::rfc3339;
 use hyperverge_api_types::CorrectedSpan;
 use hyperverge_control_core::status_page::{
-    PartStanding, PartState, Post, RegionTimes, ResponseTimes, Standing, Update, markdown,
+    ComponentStatus, ComponentState, Post, RegionResponseTimes, ResponseTimes, PageSnapshot, Update, markdown,
 };
 use hyperverge_control_core::time::{Micros, Timestamp};
 use maud::{PreEscaped, html};
 use serde_json::{Value, json};
 
-pub(super) fn json(standing: &Standing, times: &ResponseTimes) -> String {
-    let parts = |parts: &Vec<PartStanding>| -> Value {
+pub(super) fn json(standing: &PageSnapshot, times: &ResponseTimes) -> String {
+    let parts = |parts: &Vec<ComponentStatus>| -> Value {
         parts.iter().map(|one| part(one, times.get(&one.name))).collect()
     };
     let groups = standing.groups.iter();
-    let posts = [&standing.under_way, &standing.planned, &standing.past].into_iter().flatten();
+    let posts = [&standing.active_posts, &standing.scheduled_posts, &standing.past_posts].into_iter().flatten();
     let page = json!({
         "title": standing.title,
         "state": standing.state,
         "headline": standing.headline,
-        "at": rfc3339(standing.at),
+        "at": rfc3339(standing.generated_at),
         "groups": groups.map(|(name, all)| json!({ "name": name, "parts": parts(all) })).collect::<Value>(),
-        "posts": posts.map(|one| post(one, standing.at)).collect::<Value>(),
+        "posts": posts.map(|one| post(one, standing.generated_at)).collect::<Value>(),
     });
     page.to_string()
 }
 
-fn part(one: &PartStanding, times: Option<&Vec<RegionTimes>>) -> Value {
+fn part(one: &ComponentStatus, times: Option<&Vec<RegionResponseTimes>>) -> Value {
     let mut part = json!({ "name": one.name, "state": one.state, "uptime": one.uptime });
     if !one.corrections.is_empty() {
         part["measured_uptime"] = json!(one.measured_uptime);
@@ -39,9 +39,9 @@ fn part(one: &PartStanding, times: Option<&Vec<RegionTimes>>) -> Value {
     part
 }
 
-fn region(times: &RegionTimes) -> Value {
+fn region(times: &RegionResponseTimes) -> Value {
     let ms = |us: Option<Micros>| us.map(|us| (us.as_micros() / 100) as f64 / 10.0);
-    let half_hours = Vec::from_iter(times.half_hours.iter().copied().map(ms));
+    let half_hours = Vec::from_iter(times.half_hour_medians.iter().copied().map(ms));
     json!({ "label": times.label, "median_ms": ms(times.median()), "half_hours_ms": half_hours })
 }
 
@@ -65,19 +65,19 @@ pub(crate) fn post(post: &Post, now: Timestamp) -> Value {
         "id": post.id,
         "kind": post.kind,
         "title": post.title,
-        "parts": post.parts,
+        "parts": post.components,
         "starts_at": rfc3339(post.starts_at),
-        "ends_at": post.over_at(now).or(post.ends_at).map(rfc3339),
+        "ends_at": post.ended_at(now).or(post.ends_at).map(rfc3339),
         "updates": updates.collect::<Value>(),
     })
 }
 
 /// Renders an Atom feed with one entry per post, most recently updated first.
-pub(super) fn atom(url: &str, standing: &Standing) -> String {
+pub(super) fn atom(url: &str, standing: &PageSnapshot) -> String {
     let mut posts: Vec<&Post> =
-        [&standing.under_way, &standing.planned, &standing.past].into_iter().flatten().collect();
-    posts.sort_by_key(|post| std::cmp::Reverse(post.changed_at()));
-    let updated = posts.first().map_or(Timestamp::UNIX_EPOCH, |post| post.changed_at());
+        [&standing.active_posts, &standing.scheduled_posts, &standing.past_posts].into_iter().flatten().collect();
+    posts.sort_by_key(|post| std::cmp::Reverse(post.updated_at()));
+    let updated = posts.first().map_or(Timestamp::UNIX_EPOCH, |post| post.updated_at());
 
     let feed = html! {
         feed xmlns="http://www.w3.org/2005/Atom" {
@@ -92,7 +92,7 @@ pub(super) fn atom(url: &str, standing: &Standing) -> String {
                     id { "urn:uuid:" (post.id) }
                     title { @if post.is_cancelled() { "Cancelled: " } (post.title) }
                     published { (rfc3339(post.starts_at)) }
-                    updated { (rfc3339(post.changed_at())) }
+                    updated { (rfc3339(post.updated_at())) }
                     link href={ (url) "#post-" (post.id) } {}
                     content type="html" { (content(post)) }
                 }
@@ -110,7 +110,7 @@ fn content(post: &Post) -> String {
     let content = html! {
         @for update in post.updates.iter().rev() {
             p { (rfc3339(update.at)) " " b { (update.label()) "." } }
-            (PreEscaped(markdown::html(&update.text)))
+            (PreEscaped(markdown::to_html(&update.text)))
         }
     };
     // Markdown entities can decode to control characters, which XML does not allow.
@@ -118,23 +118,23 @@ fn content(post: &Post) -> String {
 }
 
 /// Returns the badge label and colour for a state.
-fn word(state: PartState) -> (&'static str, &'static str) {
+fn word(state: ComponentState) -> (&'static str, &'static str) {
     match state {
-        PartState::Up => ("up", "#1a7f5a"),
-        PartState::Degraded => ("degraded", "#b26a00"),
-        PartState::Disrupted => ("disrupted", "#c2331b"),
-        PartState::Maintenance => ("planned work", "#2456c8"),
-        PartState::Unknown => ("no data", "#68727e"),
+        ComponentState::Up => ("up", "#1a7f5a"),
+        ComponentState::Degraded => ("degraded", "#b26a00"),
+        ComponentState::Disrupted => ("disrupted", "#c2331b"),
+        ComponentState::Maintenance => ("planned work", "#2456c8"),
+        ComponentState::Unknown => ("no data", "#68727e"),
     }
 }
 
-pub(super) fn shields(standing: &Standing) -> String {
+pub(super) fn shields(standing: &PageSnapshot) -> String {
     let (message, color) = word(standing.state);
     json!({ "schemaVersion": 1, "label": standing.title, "message": message, "color": color })
         .to_string()
 }
 
-pub(super) fn badge(standing: &Standing) -> String {
+pub(super) fn badge(standing: &PageSnapshot) -> String {
     let (message, color) = word(standing.state);
     let width = |text: &str| 12 + text.chars().count() * 7;
     let (left, right) = (width(&standing.title), width(message));

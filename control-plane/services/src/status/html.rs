@@ -2,7 +2,7 @@
 
 use super::{bar, corrections, policy, posts, response_times};
 use hyperverge_control_core::status_page::{
-    PartStanding, PartState, ResponseTimes, Standing, StatusPage,
+    ComponentStatus, ComponentState, ResponseTimes, PageSnapshot, StatusPage,
 };
 use hyperverge_control_core::time::Timestamp;
 use hyperverge_protocol::date::utc;
@@ -19,11 +19,11 @@ pub(super) fn moment(ms: Timestamp, format: &str) -> Markup {
 
 pub(super) fn page(
     page: &StatusPage,
-    (standing, times): (&Standing, &ResponseTimes),
+    (standing, times): (&PageSnapshot, &ResponseTimes),
     public_url: &str,
 ) -> String {
     let name = &page.name;
-    let Standing { title, state, headline, groups, under_way, planned, past, at } = standing;
+    let PageSnapshot { title, state, headline, groups, active_posts: under_way, scheduled_posts: planned, past_posts: past, generated_at: at } = standing;
     let page = html! {
         (DOCTYPE)
         html lang="en" {
@@ -81,18 +81,18 @@ fn header(page: &StatusPage, public_url: &str) -> Markup {
     }
 }
 
-fn mark(state: PartState) -> Markup {
+fn mark(state: ComponentState) -> Markup {
     let shape = match state {
-        PartState::Up => "M8 13l3 3 6-7",
-        PartState::Degraded => "M7 12q2.5-4 5 0t5 0",
-        PartState::Disrupted => "M8 8l8 8M16 8l-8 8",
-        PartState::Maintenance => "M7 12h10",
-        PartState::Unknown => "M12 7v6M12 16v1",
+        ComponentState::Up => "M8 13l3 3 6-7",
+        ComponentState::Degraded => "M7 12q2.5-4 5 0t5 0",
+        ComponentState::Disrupted => "M8 8l8 8M16 8l-8 8",
+        ComponentState::Maintenance => "M7 12h10",
+        ComponentState::Unknown => "M12 7v6M12 16v1",
     };
     html! { svg class={ "mark " (state) } viewBox="0 0 24 24" aria-hidden="true" { circle cx="12" cy="12" r="11" {} path d=(shape) {} } }
 }
 
-fn part(standing: &Standing, one: &PartStanding) -> Markup {
+fn part(standing: &PageSnapshot, one: &ComponentStatus) -> Markup {
     html! {
         div class="part" { b { (one.name) } span class={ "state " (one.state) } { (mark(one.state)) (one.state.label()) } }
         (bar::days(standing, one))
@@ -102,5 +102,5 @@ fn part(standing: &Standing, one: &PartStanding) -> Markup {
 
 /// Formats a ratio as a percentage, rounding down so that 100% means no downtime at all.
 pub(super) fn percent(share: f64) -> String {
-    hyperverge_control_core::time_text::percent(share, 2)
+    hyperverge_control_core::time_text::format_percent(share, 2)
 }

@@ -1,7 +1,7 @@
 //! Marks the days that have posts on a component's uptime bar.
 
 use super::bar::DAY_WIDTH;
-use hyperverge_control_core::status_page::{DAYS, PartStanding, Post, Standing};
+use hyperverge_control_core::status_page::{HISTORY_DAYS, ComponentStatus, Post, PageSnapshot};
 use maud::{Markup, html};
 
 /// Maximum number of posts listed in a day's tooltip.
@@ -9,8 +9,8 @@ const NAMED: usize = 5;
 
 /// Renders the markers as an overlay for pointer users. Keyboard and screen reader users have the
 /// post lists instead.
-pub(super) fn marks(standing: &Standing, part: &PartStanding) -> Markup {
-    let posts: Vec<_> = standing.posts_of(part).collect();
+pub(super) fn marks(standing: &PageSnapshot, part: &ComponentStatus) -> Markup {
+    let posts: Vec<_> = standing.posts_for_component(part).collect();
     if posts.is_empty() {
         return Markup::default();
     }
@@ -19,7 +19,7 @@ pub(super) fn marks(standing: &Standing, part: &PartStanding) -> Markup {
         let touching = posts.iter().filter(|(_, days)| days.contains(&day));
         (day, touching.map(|(post, _)| *post).take(NAMED).collect())
     };
-    let days: Vec<_> = (0..DAYS).map(on).collect();
+    let days: Vec<_> = (0..HISTORY_DAYS).map(on).collect();
     let runs = days
         .chunk_by(|(_, one), (_, next)| one.iter().map(|it| it.id).eq(next.iter().map(|it| it.id)));
 

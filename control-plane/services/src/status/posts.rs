@@ -31,7 +31,7 @@ pub(super) fn list(heading: &str, posts: &[Post], now: Timestamp) -> Markup {
 
 fn brief(post: &Post, now: Timestamp) -> Markup {
     let is_cancelled = post.is_cancelled();
-    let end = post.over_at(now).filter(|_| !is_cancelled).or(post.ends_at);
+    let end = post.ended_at(now).filter(|_| !is_cancelled).or(post.ends_at);
     let is_work = post.kind == PostKind::Maintenance;
     html! {
         details class={ "post " (post.kind) } {
@@ -55,14 +55,14 @@ fn brief(post: &Post, now: Timestamp) -> Markup {
 }
 
 fn affected(post: &Post) -> Markup {
-    html! { @if !post.parts.is_empty() { " · " (post.parts.join(", ")) } }
+    html! { @if !post.components.is_empty() { " · " (post.components.join(", ")) } }
 }
 
 fn news(update: &Update) -> Markup {
     html! {
         div class="update" {
             p { b { (update.label()) "." } " " (moment(update.at, MINUTE)) }
-            (PreEscaped(markdown::html(&update.text)))
+            (PreEscaped(markdown::to_html(&update.text)))
         }
     }
 }

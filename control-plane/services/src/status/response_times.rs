@@ -4,9 +4,9 @@ use super::facts;
 use crate::limits::{STATUS_TIMES_AGE, STATUS_TIMES_READING};
 use hyperverge_control_base::clock;
 use hyperverge_control_core::ids::{OrganisationId, StatusPageId};
-use hyperverge_control_core::status_page::{RegionTimes, ResponseTimes, StatusPage};
+use hyperverge_control_core::status_page::{RegionResponseTimes, ResponseTimes, StatusPage};
 use hyperverge_control_core::time::Micros;
-use hyperverge_control_core::time_text::latency;
+use hyperverge_control_core::time_text::format_latency;
 use hyperverge_control_store::Store;
 use hyperverge_control_store::status_pages::StoredPage;
 use hyperverge_logging::warn;
@@ -54,7 +54,7 @@ impl KeptTimes {
 }
 
 pub(super) fn section(page: &StatusPage, times: &ResponseTimes) -> Markup {
-    let parts = page.parts().filter_map(|part| times.get_key_value(&part.name));
+    let parts = page.components().filter_map(|part| times.get_key_value(&part.name));
     html! {
         @if !times.is_empty() {
             section {
@@ -66,15 +66,15 @@ pub(super) fn section(page: &StatusPage, times: &ResponseTimes) -> Markup {
 }
 
 /// Renders one chart per region, all on the same zero-based scale.
-fn charts(regions: &[RegionTimes]) -> Markup {
-    let all = regions.iter().flat_map(|region| region.half_hours.iter().flatten());
+fn charts(regions: &[RegionResponseTimes]) -> Markup {
+    let all = regions.iter().flat_map(|region| region.half_hour_medians.iter().flatten());
     let top = all.copied().max().unwrap_or(Micros::ZERO).max(Micros::from_micros(1));
     html! {
         dl {
             @for region in regions {
                 div {
                     dt { (region.label) }
-                    dd { (region.median().map(latency).unwrap_or_default()) (chart(&region.half_hours, top)) }
+                    dd { (region.median().map(format_latency).unwrap_or_default()) (chart(&region.half_hour_medians, top)) }
                 }
             }
         }

@@ -85,7 +85,7 @@ async fn an_incident_is_one_alert_from_its_beginning_to_its_end() {
     let running = stage.run(QUICK);
     let alertmanager = Alertmanager::new().await;
     let url = format!("http://{}", alertmanager.port.address());
-    let config = ChannelConfig::read(ChannelKind::Alertmanager, json!({ "url": url })).unwrap();
+    let config = ChannelConfig::parse(ChannelKind::Alertmanager, json!({ "url": url })).unwrap();
     let channel = stage.configured(config).await;
     let incident = clock::new_id();
     store_incident(&stage, incident).await;

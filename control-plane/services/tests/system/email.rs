@@ -3,7 +3,7 @@
 use crate::support::stage::{QUICK, Stage, opened, resolved, wait_for};
 use hyperverge_control_base::clock;
 use hyperverge_control_base::settings::{Secret, Settings};
-use hyperverge_control_core::notification::limits::PERMANENT_ATTEMPTS;
+use hyperverge_control_core::notification::limits::MAX_REJECTED_ATTEMPTS;
 use hyperverge_control_core::notification::{ChannelConfig, DeliveryState, EmailConfig};
 use hyperverge_control_core::time::TimeDelta;
 use hyperverge_control_services::notify::{Pace, send_test};
@@ -146,7 +146,7 @@ async fn daily_limit_is_temporary() {
         stage.let_time_pass().await;
         let delivery = stage.delivery(id).await;
         let is_dead = delivery.state == DeliveryState::Dead;
-        (is_dead || delivery.attempts > PERMANENT_ATTEMPTS + 1).then_some(delivery)
+        (is_dead || delivery.attempts > MAX_REJECTED_ATTEMPTS + 1).then_some(delivery)
     });
     let later = later.await;
     assert_eq!(later.state, DeliveryState::Pending);

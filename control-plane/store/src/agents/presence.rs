@@ -8,7 +8,7 @@ use crate::limits::{SETTLE_AFTER_LOSS_MS, SETTLE_MS};
 use crate::{StoreError, Tx, json_text};
 use crate::{from_row, params};
 use hyperverge_control_core::ids::{AgentSessionId, OrganisationId, RegionId};
-use hyperverge_control_core::shared_key::Processes;
+use hyperverge_control_core::shared_key::RecentProcesses;
 use hyperverge_control_core::time::{TimeDelta, Timestamp};
 use hyperverge_control_core::vantage::AgentTrust;
 
@@ -16,7 +16,7 @@ use hyperverge_control_core::vantage::AgentTrust;
 #[derive(Debug, Clone)]
 pub struct Hello<'a> {
     pub session_id: AgentSessionId,
-    pub processes: Processes,
+    pub processes: RecentProcesses,
     pub version: &'a str,
     pub host_name: &'a str,
     pub capabilities: &'a [String],
@@ -29,7 +29,7 @@ pub async fn lock_processes(
     tx: &mut Tx,
     organisation_id: OrganisationId,
     agent_id: &str,
-) -> Result<Processes, StoreError> {
+) -> Result<RecentProcesses, StoreError> {
     const PLAIN: &str = "SELECT process_id AS newest, replaced_process_id AS replaced,
         process_returns AS returns FROM agents WHERE organisation_id = $1 AND id = $2";
     const LOCKING: &str = "SELECT process_id AS newest, replaced_process_id AS replaced,
@@ -38,9 +38,9 @@ pub async fn lock_processes(
 
     let sql = tx.for_update(PLAIN, LOCKING);
     let Some(row) = tx.fetch_optional(sql, params![organisation_id, agent_id]).await? else {
-        return Ok(Processes::default());
+        return Ok(RecentProcesses::default());
     };
-    Ok(from_row!(row => Processes { get: newest, replaced, returns; }))
+    Ok(from_row!(row => RecentProcesses { get: newest, replaced, returns; }))
 }
 
 /// Makes this the agent's current session and records a heartbeat.

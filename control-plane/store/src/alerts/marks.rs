@@ -8,18 +8,18 @@ use crate::{Row, StoreError, Tx, listed_id, rows_text, states};
 use crate::{from_row, params};
 use hyperverge_control_base::clock;
 use hyperverge_control_core::ids::{GroupId, IncidentId, MonitorId, OrganisationId};
-use hyperverge_control_core::paging::Mark;
+use hyperverge_control_core::paging::ReconcileRequest;
 use hyperverge_control_core::time::Timestamp;
 use serde_json::json;
 use uuid::Uuid;
 
-/// A [`Mark`] paired with its row ID.
-pub type StoredMark = (Uuid, Mark);
+/// A [`ReconcileRequest`] paired with its row ID.
+pub type StoredMark = (Uuid, ReconcileRequest);
 
 pub async fn insert(
     tx: &mut Tx,
     organisation_id: OrganisationId,
-    marks: &[Mark],
+    marks: &[ReconcileRequest],
 ) -> Result<(), StoreError> {
     if marks.is_empty() {
         return Ok(());
@@ -28,7 +28,7 @@ pub async fn insert(
     let sql = crate::listed!(tx, "$3", [incident_id uuid, due_at bigint, announced_since bigint],
         "INSERT INTO alert_marks (organisation_id, incident_id, id, due_at, announced_since)
         SELECT $1, incident_id, $2, due_at, announced_since FROM listed");
-    let rows = marks.iter().map(|Mark { incident_id, due_at, announced_since }| {
+    let rows = marks.iter().map(|ReconcileRequest { incident_id, due_at, announced_since }| {
         json!({ "incident_id": listed_id(*incident_id), "due_at": due_at, "announced_since": announced_since })
     });
     tx.execute(sql, params![organisation_id, clock::new_id::<Uuid>(), rows_text(rows)])
@@ -127,7 +127,7 @@ pub async fn of_groups(
 }
 
 fn read(row: &Row) -> Result<StoredMark, StoreError> {
-    Ok((row.get("id")?, from_row!(row => Mark { get: incident_id, due_at, announced_since; })))
+    Ok((row.get("id")?, from_row!(row => ReconcileRequest { get: incident_id, due_at, announced_since; })))
 }
 
 pub async fn delete(

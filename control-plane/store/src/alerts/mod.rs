@@ -11,7 +11,7 @@ pub use reception::{receptions, unaccepted};
 use super::{Row, StoreError, Tx, json_text, listed_id, rows_text};
 use crate::{from_row, params};
 use hyperverge_control_core::ids::{IncidentId, OrganisationId};
-use hyperverge_control_core::paging::{AlertKey, HeldMember, Outbox};
+use hyperverge_control_core::paging::{AlertKey, AlertMembership, Outbox};
 use hyperverge_control_core::time::Timestamp;
 use serde_json::json;
 use std::collections::BTreeMap;
@@ -25,7 +25,7 @@ pub async fn members(
     tx: &mut Tx,
     organisation_id: OrganisationId,
     ids: &[IncidentId],
-) -> Result<Vec<HeldMember>, StoreError> {
+) -> Result<Vec<AlertMembership>, StoreError> {
     let own = crate::among!(tx, "SELECT * FROM alert_members
         WHERE organisation_id = $1 AND incident_id ", uuids "$2", "");
     let led = crate::among!(tx, "SELECT * FROM alert_members
@@ -40,7 +40,7 @@ pub async fn members(
 pub async fn put(
     tx: &mut Tx,
     organisation_id: OrganisationId,
-    rows: &[HeldMember],
+    rows: &[AlertMembership],
 ) -> Result<(), StoreError> {
     let sql = crate::listed!(tx, "$2",
         [incident_id uuid, channel_id uuid, lead_id uuid, level text, event_number bigint, is_ended boolean],
@@ -49,7 +49,7 @@ pub async fn put(
         ON CONFLICT (organisation_id, incident_id, channel_id) DO UPDATE SET lead_id = excluded.lead_id,
             level = excluded.level, event_number = excluded.event_number, is_ended = excluded.is_ended");
 
-    let row = |member: &HeldMember| {
+    let row = |member: &AlertMembership| {
         Ok(json!({
             "incident_id": listed_id(member.incident_id),
             "channel_id": listed_id(member.key.channel_id),
@@ -102,8 +102,8 @@ pub async fn outbox(
     Ok(found)
 }
 
-fn read(row: &Row) -> Result<HeldMember, StoreError> {
-    Ok(from_row!(row => HeldMember {
+fn read(row: &Row) -> Result<AlertMembership, StoreError> {
+    Ok(from_row!(row => AlertMembership {
         get: incident_id, event_number, is_ended;
         json: level;
         .. key: AlertKey { lead: row.get("lead_id")?, channel_id: row.get("channel_id")? },

@@ -5,7 +5,7 @@
 use crate::params;
 use crate::{StoreError, Tx};
 use hyperverge_control_core::ids::{ChannelId, IncidentId, OrganisationId};
-use hyperverge_control_core::paging::Reception;
+use hyperverge_control_core::paging::AlertDeliveryStatus;
 use std::collections::{BTreeMap, BTreeSet};
 
 /// Returns delivery statuses, keyed by incident ID and then by channel ID.
@@ -16,7 +16,7 @@ pub async fn receptions(
     tx: &mut Tx,
     organisation_id: OrganisationId,
     ids: Vec<IncidentId>,
-) -> Result<BTreeMap<IncidentId, BTreeMap<ChannelId, Reception>>, StoreError> {
+) -> Result<BTreeMap<IncidentId, BTreeMap<ChannelId, AlertDeliveryStatus>>, StoreError> {
     let sql = crate::among!(tx, "SELECT m.incident_id, m.channel_id, MAX(CAST(CASE
             WHEN m.event_number IS NULL OR COALESCE(s.state, d.state) = 'pending' THEN 1
             WHEN d.state = 'superseded' AND NOT d.outcome_unknown THEN 0
@@ -28,16 +28,16 @@ pub async fn receptions(
         LEFT JOIN deliveries s ON s.organisation_id = d.organisation_id AND s.id = d.summary_id
         WHERE m.organisation_id = $1 AND m.incident_id ", uuids "$2", " GROUP BY m.incident_id, m.channel_id");
 
-    let mut found: BTreeMap<IncidentId, BTreeMap<ChannelId, Reception>> = BTreeMap::new();
+    let mut found: BTreeMap<IncidentId, BTreeMap<ChannelId, AlertDeliveryStatus>> = BTreeMap::new();
     if ids.is_empty() {
         return Ok(found);
     }
 
     for row in &tx.fetch_all(sql, params![organisation_id, ids]).await? {
         let reception = match row.get::<i64>("reception")? {
-            0 => Reception::Failed,
-            1 => Reception::Pending,
-            _ => Reception::Accepted,
+            0 => AlertDeliveryStatus::Failed,
+            1 => AlertDeliveryStatus::Pending,
+            _ => AlertDeliveryStatus::Accepted,
         };
         found.entry(row.get("incident_id")?).or_default().insert(row.get("channel_id")?, reception);
     }

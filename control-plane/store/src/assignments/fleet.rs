@@ -3,7 +3,7 @@
 use crate::agents::AgentState;
 use crate::{StoreError, Tx};
 use crate::{from_row, params};
-use hyperverge_control_core::assignment::{Agent, Current, Health, Region};
+use hyperverge_control_core::assignment::{Agent, CurrentAssignment, Health, Region};
 use hyperverge_control_core::ids::{MonitorId, OrganisationId, RegionId};
 use hyperverge_control_core::time::Timestamp;
 use std::collections::BTreeSet;
@@ -54,14 +54,14 @@ impl FleetAgent {
             region_id: self.region_id,
             health: match (self.takes_part(), self.is_online()) {
                 (_, true) => Health::Healthy,
-                (true, false) => Health::Silent,
+                (true, false) => Health::Offline,
                 (false, false) => Health::Barred,
             },
             capabilities: self.capabilities.iter().cloned().collect(),
             complete_through: self.complete_through,
             distrusted: self.distrusted,
             is_draining: self.is_draining,
-            is_settled: self.settled_at.is_none_or(|at| at <= now),
+            is_stable: self.settled_at.is_none_or(|at| at <= now),
         }
     }
 }
@@ -130,7 +130,7 @@ pub async fn of_failing(
     tx: &mut Tx,
     organisation_id: OrganisationId,
     limit: i64,
-) -> Result<Vec<(Current, bool)>, StoreError> {
+) -> Result<Vec<(CurrentAssignment, bool)>, StoreError> {
     const SQL: &str = "SELECT monitor_id, region_id FROM region_states
         WHERE organisation_id = $1 AND failures > 0 ORDER BY monitor_id LIMIT $2";
 

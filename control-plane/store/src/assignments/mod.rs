@@ -11,7 +11,7 @@ mod unplanned;
 
 use super::{Row, StoreError, Tx};
 use crate::{from_row, params};
-use hyperverge_control_core::assignment::{Current, Slots};
+use hyperverge_control_core::assignment::{CurrentAssignment, Slots};
 use hyperverge_control_core::ids::{MonitorId, OrganisationId, RegionId};
 use hyperverge_control_core::time::{TimeDelta, Timestamp};
 
@@ -69,7 +69,7 @@ pub(super) fn slots(row: &Row) -> Result<Slots, StoreError> {
     Ok(from_row!(row => Slots { get: anchor_ms, interval_ms, first_due_ms; }))
 }
 
-impl From<Assignment> for Current {
+impl From<Assignment> for CurrentAssignment {
     fn from(row: Assignment) -> Self {
         Self {
             monitor_id: row.monitor_id,
@@ -78,7 +78,7 @@ impl From<Assignment> for Current {
             agent_id: row.agent_id,
             revision: row.revision,
             first_slot: row.first_slot,
-            predecessor_through: row.predecessor_through,
+            predecessor_complete_through: row.predecessor_through,
         }
     }
 }

@@ -2,7 +2,7 @@
 
 use crate::{StoreError, Tx, listed_id, rows_text};
 use crate::{from_row, params};
-use hyperverge_control_core::assignment::Refusal;
+use hyperverge_control_core::assignment::AssignmentRejection;
 use hyperverge_control_core::ids::{MonitorId, OrganisationId, RegionId};
 use serde_json::json;
 use std::collections::BTreeMap;
@@ -57,14 +57,14 @@ pub async fn refusals(
     tx: &mut Tx,
     organisation_id: OrganisationId,
     monitor_ids: Vec<MonitorId>,
-) -> Result<Vec<Refusal>, StoreError> {
+) -> Result<Vec<AssignmentRejection>, StoreError> {
     let sql = crate::among!(tx, "SELECT monitor_id, agent_id,
             MAX(CASE WHEN refusal = 'current' THEN revision END) AS current_revision
         FROM assignments WHERE organisation_id = $1 AND refusal IS NOT NULL AND monitor_id ",
         uuids "$2", " GROUP BY monitor_id, agent_id");
     let rows = tx.fetch_all(sql, params![organisation_id, monitor_ids]).await?;
     let read = |row: &crate::Row| {
-        Ok(from_row!(row => Refusal { get: monitor_id, agent_id, current_revision; }))
+        Ok(from_row!(row => AssignmentRejection { get: monitor_id, agent_id, current_revision; }))
     };
     rows.iter().map(read).collect()
 }

@@ -36,8 +36,8 @@ pub async fn ordered(
             let ordered = ConfirmationOrder {
                 monitor_id: row.get("monitor_id")?,
                 revision: row.get("revision")?,
-                failures: u32::try_from(row.get::<i64>("failures")?).unwrap_or(u32::MAX),
-                asked_at: row.get("asked_at")?,
+                max_failures: u32::try_from(row.get::<i64>("failures")?).unwrap_or(u32::MAX),
+                requested_at: row.get("asked_at")?,
             };
             Ok((row.get("id")?, ordered))
         })

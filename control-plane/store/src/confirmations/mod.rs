@@ -20,7 +20,7 @@ mod person;
 
 use super::{StoreError, Tx, listed_id, rows_text};
 use crate::{from_row, params};
-use hyperverge_control_core::correlation::confirmation::{Last, RECHECK_ORIGIN};
+use hyperverge_control_core::correlation::confirmation::{LastConfirmation, RECHECK_ORIGIN};
 use hyperverge_control_core::ids::{MonitorId, OrganisationId, RegionId};
 use hyperverge_control_core::time::Timestamp;
 use serde_json::json;
@@ -81,7 +81,7 @@ pub async fn newest(
     organisation_id: OrganisationId,
     monitor_ids: Vec<MonitorId>,
     now: Timestamp,
-) -> Result<BTreeMap<MonitorId, (i64, Last)>, StoreError> {
+) -> Result<BTreeMap<MonitorId, (i64, LastConfirmation)>, StoreError> {
     let sql = crate::among!(tx, "SELECT b.monitor_id, b.revision, b.asked_at, b.expires_at, b.settled_at
         FROM bursts b WHERE b.organisation_id = $1
             AND b.agent_id NOT IN ('', $3) AND b.asked_at = (SELECT MAX(n.asked_at) FROM bursts n
@@ -93,7 +93,7 @@ pub async fn newest(
         .map(|row| {
             let waits = row.get::<Option<Timestamp>>("settled_at")?.is_none();
             let active = waits && row.get::<Timestamp>("expires_at")? > now;
-            let last = Last { asked_at: row.get("asked_at")?, active };
+            let last = LastConfirmation { requested_at: row.get("asked_at")?, active };
             Ok((row.get("monitor_id")?, (row.get("revision")?, last)))
         })
         .collect()
@@ -140,7 +140,7 @@ pub async fn ask(
             expires_at, failures, successes)
         VALUES ($1, $2, $3, $4, $5, 0, 0)";
 
-    end(tx, organisation_id, vec![new.monitor_id], new.asked_at).await?;
+    end(tx, organisation_id, vec![new.monitor_id], new.requested_at).await?;
     let values = params![
         organisation_id,
         new.id,
@@ -149,8 +149,8 @@ pub async fn ask(
         new.region_id,
         &new.agent_id,
         &new.host,
-        new.failures,
-        new.asked_at,
+        new.max_failures,
+        new.requested_at,
         new.expires_at
     ];
     tx.execute(ROUND, values).await?;
@@ -171,7 +171,7 @@ pub async fn record_skipped(
     now: Timestamp,
 ) -> Result<(), StoreError> {
     let news: Vec<&SkippedConfirmation> =
-        skipped.iter().filter(|one| one.reason.is_news()).collect();
+        skipped.iter().filter(|one| one.reason.needs_explanation()).collect();
     if news.is_empty() {
         return Ok(());
     }

@@ -34,7 +34,7 @@ pub async fn ask_for_person(
 ) -> Result<ConfirmationId, StoreError> {
     const ACTIVE: &str = "SELECT id FROM bursts WHERE organisation_id = $1 AND monitor_id = $2
             AND revision = $3 AND settled_at IS NULL AND expires_at > $4";
-    let values = params![organisation_id, new.monitor_id, new.revision, new.asked_at];
+    let values = params![organisation_id, new.monitor_id, new.revision, new.requested_at];
     if let Some(row) = tx.fetch_optional(ACTIVE, values).await? {
         return row.get("id");
     }

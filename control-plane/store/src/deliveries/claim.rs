@@ -11,7 +11,7 @@ use super::{Delivery, attempts, collect, read};
 use crate::{Row, StoreError, Tx, Value};
 use crate::{from_row, params};
 use hyperverge_control_core::ids::{ChannelId, DeliveryId, OrganisationId, ProcessId};
-use hyperverge_control_core::notification::limits::LANE_ROWS;
+use hyperverge_control_core::notification::limits::MAX_LANE_ROWS;
 use hyperverge_control_core::notification::{LanePlan, LaneRow, plan_lane};
 use hyperverge_control_core::time::{TimeDelta, Timestamp};
 
@@ -195,7 +195,7 @@ async fn lane(tx: &mut Tx, head: &Delivery, now: Timestamp) -> Result<Vec<LaneRo
         head.notice.incident_id,
         head.channel_id,
         &head.recipient,
-        i64::try_from(LANE_ROWS).unwrap_or(i64::MAX)
+        i64::try_from(MAX_LANE_ROWS).unwrap_or(i64::MAX)
     ];
     let rows = tx.fetch_all(SQL, values).await?;
     rows.iter().map(|row| lane_row(row, now)).collect()

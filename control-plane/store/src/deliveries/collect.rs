@@ -4,7 +4,7 @@ use super::claim::Claim;
 use super::{Delivery, NewDelivery, read};
 use crate::params;
 use crate::{StoreError, Tx};
-use hyperverge_control_core::notification::pace::{self, Lately, WITHIN_MS};
+use hyperverge_control_core::notification::pace::{self, RecentMessages, RATE_WINDOW};
 use hyperverge_control_core::notification::{Notice, NoticeKind};
 use std::collections::BTreeMap;
 
@@ -26,17 +26,17 @@ pub async fn pace(tx: &mut Tx, new: &NewDelivery<'_>, together: usize) -> Result
     const POSTPONE: &str =
         "UPDATE deliveries SET next_at = $3 WHERE organisation_id = $1 AND id = $2";
 
-    let since = new.now - WITHIN_MS;
+    let since = new.now - RATE_WINDOW;
     let mut values = params![new.organisation_id, new.channel_id, new.recipient, since, new.id];
     // A past reminder only counts when throttling a reminder for a different incident.
     values.extend(params![new.notice.kind == NoticeKind::Reminder, new.notice.incident_id]);
     let Some(row) = tx.fetch_optional(LATELY, values).await? else { return Ok(()) };
 
-    let lately = Lately {
+    let lately = RecentMessages {
         messages: usize::try_from(row.get::<i64>("messages")?).unwrap_or(usize::MAX),
-        collects_until: row.get("collects_until")?,
+        digest_due_at: row.get("collects_until")?,
     };
-    let due = pace::due(lately, together, new.now);
+    let due = pace::send_time(lately, together, new.now);
     if due > new.now {
         tx.execute(POSTPONE, params![new.organisation_id, new.id, due]).await?;
     }
@@ -79,7 +79,7 @@ pub(super) async fn summaries(tx: &mut Tx, claim: &Claim) -> Result<Vec<Delivery
     for mut deliveries in of_recipient.into_values().filter(|those| those.len() > 1) {
         let notices: Vec<Notice> = deliveries.iter().map(|one| one.notice.clone()).collect();
         let Some(mut carrier) = deliveries.pop() else { continue };
-        carrier.notice = pace::collected(&notices).unwrap_or(carrier.notice);
+        carrier.notice = pace::build_digest(&notices).unwrap_or(carrier.notice);
         for other in &deliveries {
             settle(tx, claim, other, &carrier).await?;
         }

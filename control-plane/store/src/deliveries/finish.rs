@@ -6,7 +6,7 @@ use super::Claimed;
 use crate::params;
 use crate::{StoreError, Tx, listed_id, rows_text};
 use hyperverge_control_core::ids::{DeliveryId, ProcessId};
-use hyperverge_control_core::notification::{AfterAttempt, Next};
+use hyperverge_control_core::notification::{DeliveryUpdate, NextStep};
 use hyperverge_control_core::time::Timestamp;
 use serde_json::json;
 use std::collections::BTreeSet;
@@ -43,7 +43,7 @@ pub async fn finish_delivered(
 pub async fn finish(
     tx: &mut Tx,
     claimed: &Claimed,
-    after: &AfterAttempt,
+    after: &DeliveryUpdate,
     now: Timestamp,
 ) -> Result<bool, StoreError> {
     const SQL: &str = "UPDATE deliveries SET state = $4, next_at = $5, settled_at = $6,
@@ -52,9 +52,9 @@ pub async fn finish(
 
     let delivery = &claimed.delivery;
     let (state, next_at, settled_at) = match after.next {
-        Next::Delivered => ("delivered", delivery.next_at, Some(now)),
-        Next::RetryAt(at) => ("pending", at, None),
-        Next::Dead => ("dead", delivery.next_at, Some(now)),
+        NextStep::Delivered => ("delivered", delivery.next_at, Some(now)),
+        NextStep::RetryAt(at) => ("pending", at, None),
+        NextStep::DeadLetter => ("dead", delivery.next_at, Some(now)),
     };
 
     let values = params![

@@ -18,7 +18,7 @@ pub use finish::{extend_leases, finish, finish_delivered, release, renew};
 use super::{Row, StoreError, Tx, listed_id, rows_text};
 use crate::{from_row, params};
 use hyperverge_control_core::ids::{ChannelId, DeliveryId, IncidentId, OrganisationId};
-use hyperverge_control_core::notification::{DeliveryState, Notice, Standing};
+use hyperverge_control_core::notification::{DeliveryState, Notice, CurrentIncidentState};
 use hyperverge_control_core::time::Timestamp;
 use serde_json::json;
 
@@ -191,7 +191,7 @@ pub async fn counts(tx: &mut Tx) -> Result<(i64, i64), StoreError> {
 ///
 /// The status comes from any incident in the alert that is still open, or else from the most
 /// recently resolved incident.
-pub async fn standing(tx: &mut Tx, delivery: &Delivery) -> Result<Option<Standing>, StoreError> {
+pub async fn standing(tx: &mut Tx, delivery: &Delivery) -> Result<Option<CurrentIncidentState>, StoreError> {
     const MEMBER: &str = "SELECT i.state, i.verdict, i.resolved_at
         FROM alert_members m CROSS JOIN incidents i
         WHERE m.organisation_id = $1 AND m.lead_id = $2 AND NOT m.is_ended AND m.channel_id = $3
@@ -218,11 +218,11 @@ pub async fn standing(tx: &mut Tx, delivery: &Delivery) -> Result<Option<Standin
         }
     }
 
-    let read = |row: &Row| -> Result<Standing, StoreError> {
-        Ok(Standing {
+    let read = |row: &Row| -> Result<CurrentIncidentState, StoreError> {
+        Ok(CurrentIncidentState {
             state: row.get("state")?,
             verdict: row.get("verdict")?,
-            resolved_at_ms: row.get("resolved_at")?,
+            resolved_at: row.get("resolved_at")?,
         })
     };
     row.as_ref().map(read).transpose()

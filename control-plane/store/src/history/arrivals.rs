@@ -1,11 +1,11 @@
 //! Loads a monitor's results in arrival order.
 
 use crate::params;
-use crate::results::{self, Direction, missed_word};
+use crate::results::{self, Direction, missed_reason_code};
 use crate::series::{self, Series};
 use crate::{Row, StoreError, Tx};
-use hyperverge_control_core::correlation::{CheckReport, ConfirmationMark, SlotReport};
-use hyperverge_control_core::history::{Arrival, Through};
+use hyperverge_control_core::correlation::{CheckReport, ConfirmationCheckId, SlotReport};
+use hyperverge_control_core::history::{ReceivedReport, BatchWatermark};
 use hyperverge_control_core::ids::{MonitorId, OrganisationId};
 use hyperverge_control_core::series::StoredCheck;
 use hyperverge_control_core::time::{Timestamp, TimestampMicros};
@@ -55,25 +55,25 @@ pub async fn arrivals(
     span: Span,
     most: usize,
     messages: bool,
-) -> Result<Vec<Arrival>, StoreError> {
+) -> Result<Vec<ReceivedReport>, StoreError> {
     let mut found = Vec::new();
     for series in series::of_monitor(tx, span.organisation_id, span.monitor_id, None).await? {
         let checks = results::span(tx, &series, micros(span), Direction::OldestFirst, most).await?;
         let arrived = checks
             .into_iter()
             .filter(|check| !check.is_undated() && check.received_at <= span.until);
-        found.extend(arrived.map(|check| (check.row.due_us, arrival(&series, check, messages))));
+        found.extend(arrived.map(|check| (check.row.due, arrival(&series, check, messages))));
     }
 
     found.sort_by_key(|(due_us, arrival)| (*due_us, arrival.region_id));
     found.truncate(most);
-    let mut found: Vec<Arrival> = found.into_iter().map(|(_, arrival)| arrival).collect();
+    let mut found: Vec<ReceivedReport> = found.into_iter().map(|(_, arrival)| arrival).collect();
     found.sort_by_key(|arrival| arrival.received_at);
     Ok(found)
 }
 
 /// Returns the missed slot ranges reported during `span`, in arrival order.
-pub async fn missed(tx: &mut Tx, span: Span, most: i64) -> Result<Vec<Arrival>, StoreError> {
+pub async fn missed(tx: &mut Tx, span: Span, most: i64) -> Result<Vec<ReceivedReport>, StoreError> {
     const SQL: &str = "SELECT region_id, revision, last_slot, reason, received_at FROM missed_slots
         WHERE organisation_id = $1 AND monitor_id = $2 AND received_at BETWEEN $3 AND $4
         ORDER BY received_at, region_id, last_slot LIMIT $5";
@@ -87,27 +87,27 @@ pub(super) fn micros(span: Span) -> RangeInclusive<TimestampMicros> {
     span.from.to_micros()..=span.until.to_micros()
 }
 
-pub(crate) fn arrival(series: &Series, check: StoredCheck, messages: bool) -> Arrival {
-    let StoredCheck { received_at, through, row, .. } = check;
-    let index = u32::try_from(row.burst_index).unwrap_or(u32::MAX);
+pub(crate) fn arrival(series: &Series, check: StoredCheck, messages: bool) -> ReceivedReport {
+    let StoredCheck { received_at, complete_through: through, row, .. } = check;
+    let index = u32::try_from(row.confirmation_index).unwrap_or(u32::MAX);
     let failure = match &row.details {
         Some(details) if messages && row.reason.is_some() => FailureDetails::from_stored(details),
         _ => None,
     };
-    Arrival {
+    ReceivedReport {
         received_at,
         region_id: series.region_id,
         revision: row.revision,
-        step: SlotReport::Check(CheckReport {
+        report: SlotReport::Check(CheckReport {
             slot: row.slot,
-            confirmation: (index > 0).then_some(ConfirmationMark { id: row.burst_id, index }),
-            started_at: row.started_us.floor_millis(),
+            confirmation: (index > 0).then_some(ConfirmationCheckId { id: row.confirmation_id, index }),
+            started_at: row.started.floor_millis(),
             outcome: outcome(row.outcome),
             reason: row.reason,
             message: if messages { row.message } else { None },
             failure: failure.map(Box::new),
         }),
-        through,
+        watermark: through,
     }
 }
 
@@ -130,15 +130,15 @@ pub fn outcome(stored: i64) -> Outcome {
 
 /// Parses a `missed_slots` row. Returns `None` if the checks did run and only their results are
 /// missing.
-fn missed_range(row: &Row) -> Result<Option<Arrival>, StoreError> {
+fn missed_range(row: &Row) -> Result<Option<ReceivedReport>, StoreError> {
     let stored: i64 = row.get("reason")?;
     let reason = i32::try_from(stored).ok().and_then(|number| MissedReason::try_from(number).ok());
-    let Some(word) = reason.and_then(missed_word) else { return Ok(None) };
-    Ok(Some(Arrival {
+    let Some(word) = reason.and_then(missed_reason_code) else { return Ok(None) };
+    Ok(Some(ReceivedReport {
         received_at: row.get("received_at")?,
         region_id: row.get("region_id")?,
         revision: row.get("revision")?,
-        step: SlotReport::Missed { last_slot: row.get("last_slot")?, reason: word.to_owned() },
-        through: Through::Unsaid,
+        report: SlotReport::Missed { last_slot: row.get("last_slot")?, reason: word.to_owned() },
+        watermark: BatchWatermark::Absent,
     }))
 }

@@ -4,7 +4,7 @@ use super::{IncidentDelivery, Span, incident_deliveries, tells_the_beginning};
 use crate::incidents::{self, Event};
 use crate::{StoreError, Tx};
 use crate::{from_row, params};
-use hyperverge_control_core::backtest::{Outage, Page};
+use hyperverge_control_core::backtest::{Outage, NotificationRecord};
 use hyperverge_control_core::correlation::{FAILURE_RATE, RegionState, Verdict};
 use hyperverge_control_core::ids::{IncidentId, MonitorId, OrganisationId};
 use hyperverge_control_core::incident::Input;
@@ -110,7 +110,7 @@ async fn outage(
         cause: incident.cause,
         regions: Vec::new(),
         summary: incident.summary,
-        pages: pages(&events, &deliveries, span),
+        notifications: pages(&events, &deliveries, span),
         acknowledged: incident.acknowledged_at.is_some(),
     };
 
@@ -120,7 +120,7 @@ async fn outage(
             (outage.verdict, outage.scope) = (event.verdict, event.scope);
         }
         let Some(input) = input(event) else { continue };
-        let first = input.evaluation.first_failing();
+        let first = input.evaluation.first_down_at();
         outage.first_failed_at = first.unwrap_or(Timestamp::MAX).min(outage.first_failed_at);
         failing.extend(failing_regions(&input));
     }
@@ -132,8 +132,8 @@ async fn outage(
 ///
 /// Group notifications are included. Reminders are excluded, as are low-priority notifications
 /// unless they concern a failure rate.
-fn pages(events: &[Event], deliveries: &[IncidentDelivery], span: Span) -> Vec<Page> {
-    let mut pages: Vec<(Key, Page)> = Vec::new();
+fn pages(events: &[Event], deliveries: &[IncidentDelivery], span: Span) -> Vec<NotificationRecord> {
+    let mut pages: Vec<(Key, NotificationRecord)> = Vec::new();
     let within = |sent: &&IncidentDelivery| (span.from..=span.until).contains(&sent.at);
     let counts = |sent: &&IncidentDelivery| {
         let notice = &sent.delivery.notice;
@@ -163,7 +163,7 @@ fn pages(events: &[Event], deliveries: &[IncidentDelivery], span: Span) -> Vec<P
         }
 
         let vote = events[..=place].iter().rev().find_map(input);
-        let page = Page {
+        let page = NotificationRecord {
             at: sent.at,
             kind: notice.kind,
             opening_included: notice.opening_included,
@@ -195,7 +195,7 @@ fn input(event: &Event) -> Option<Input> {
 
 fn failing_regions(input: &Input) -> impl Iterator<Item = String> + '_ {
     let evaluation = &input.evaluation;
-    let failing = evaluation.of(RegionState::Down).chain(evaluation.of(RegionState::Degraded));
+    let failing = evaluation.regions_in(RegionState::Down).chain(evaluation.regions_in(RegionState::Degraded));
     failing.map(|region| region.region.clone())
 }
 

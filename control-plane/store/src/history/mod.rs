@@ -14,7 +14,7 @@ mod surroundings;
 
 use super::{StoreError, Tx};
 use crate::{from_row, params};
-use hyperverge_control_core::history::{DistrustPeriod, Mark, Place};
+use hyperverge_control_core::history::{DistrustPeriod, AgentWatermark, RegionHistory};
 use hyperverge_control_core::ids::OrganisationId;
 use hyperverge_control_core::time::Timestamp;
 
@@ -68,7 +68,7 @@ pub async fn marks(
     agent_ids: Vec<String>,
     from: Timestamp,
     until: Timestamp,
-) -> Result<Vec<Mark>, StoreError> {
+) -> Result<Vec<AgentWatermark>, StoreError> {
     let sql = crate::among!(tx, "SELECT agent_id, MAX(received_at) AS received_at,
             MAX(complete_through) AS through
         FROM agent_batches WHERE received_at BETWEEN $2 AND $3 AND organisation_id = $1
@@ -77,10 +77,10 @@ pub async fn marks(
     let rows = tx.fetch_all(sql, params![organisation_id, from, until, agent_ids]).await?;
     rows.iter()
         .map(|row| {
-            Ok(Mark {
+            Ok(AgentWatermark {
                 agent_id: row.get("agent_id")?,
                 received_at: row.get("received_at")?,
-                through: row.get("through")?,
+                complete_through: row.get("through")?,
             })
         })
         .collect()
@@ -90,12 +90,12 @@ pub async fn marks(
 pub async fn places(
     tx: &mut Tx,
     organisation_id: OrganisationId,
-) -> Result<Vec<Place>, StoreError> {
+) -> Result<Vec<RegionHistory>, StoreError> {
     const SQL: &str = "SELECT * FROM regions WHERE organisation_id = $1 ORDER BY name";
     let rows = tx.fetch_all(SQL, params![organisation_id]).await?;
     rows.iter()
         .map(|row| {
-            Ok(from_row!(row => Place {
+            Ok(from_row!(row => RegionHistory {
                 get: id, name, first_agent_at, retired_at, private_from, private_until;
             }))
         })

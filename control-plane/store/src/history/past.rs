@@ -3,9 +3,9 @@
 use super::surroundings::{agents_of, surroundings};
 use super::{Span, arrivals, marks, missed, revisions, undated};
 use crate::{StoreError, Tx};
-use hyperverge_control_core::backtest::Read;
+use hyperverge_control_core::backtest::InputStats;
 use hyperverge_control_core::correlation::{CheckReport, SlotReport, Thresholds};
-use hyperverge_control_core::failure_rate::CHECKS;
+use hyperverge_control_core::failure_rate::WINDOW_SIZE;
 use hyperverge_control_core::history::History;
 use hyperverge_control_core::ids::{MonitorId, OrganisationId};
 use hyperverge_control_core::time::{TimeDelta, Timestamp};
@@ -21,13 +21,13 @@ const MARKS_MS: TimeDelta = TimeDelta::from_hours(1);
 
 /// Returns how far back results can still affect a monitor's state, given its thresholds.
 pub fn run_up(spec: &MonitorSpec) -> TimeDelta {
-    let thresholds = Thresholds::of(spec);
+    let thresholds = Thresholds::from_spec(spec);
     let interval = TimeDelta::from_std(spec.interval.0);
     let streaks = i64::from(thresholds.fail_after) + i64::from(thresholds.recover_after);
     // A failure rate policy also depends on each region's window of recent checks.
-    let streaks = streaks + spec.policy.failure_rate.0.map_or(0, |_| i64::from(CHECKS));
+    let streaks = streaks + spec.policy.failure_rate.0.map_or(0, |_| i64::from(WINDOW_SIZE));
     thresholds
-        .stale_after_ms
+        .stale_after
         .saturating_add(interval.saturating_mul(streaks))
         .saturating_add(RUN_UP_MS)
         .min(RUN_UP_MAX_MS)
@@ -43,15 +43,15 @@ pub struct Depth {
 }
 
 /// Loads the monitor's history for `span`, along with statistics about the data read.
-pub async fn read(tx: &mut Tx, span: Span, depth: Depth) -> Result<(History, Read), StoreError> {
+pub async fn read(tx: &mut Tx, span: Span, depth: Depth) -> Result<(History, InputStats), StoreError> {
     let mut found = arrivals(tx, span, depth.results, depth.messages).await?;
-    let confirmations = found.iter().filter(|arrival| is_confirmation(&arrival.step)).count();
-    let mut read = Read {
+    let confirmations = found.iter().filter(|arrival| is_confirmation(&arrival.report)).count();
+    let mut read = InputStats {
         results: found.len() as u64,
         confirmations: confirmations as u64,
         missed_ranges: 0,
         undated: undated(tx, span).await?.unsigned_abs(),
-        first_at: found.first().map(|arrival| arrival.received_at),
+        first_result_at: found.first().map(|arrival| arrival.received_at),
     };
 
     let missed = missed(tx, span, depth.ranges).await?;
@@ -72,7 +72,7 @@ pub async fn moment(
     monitor_id: MonitorId,
     at: Timestamp,
     depth: Depth,
-) -> Result<(Span, History, Read), StoreError> {
+) -> Result<(Span, History, InputStats), StoreError> {
     let known = revisions(tx, organisation_id, monitor_id, at).await?;
     let run_up = known.last().map_or(TimeDelta::ZERO, |revision| run_up(&revision.spec));
     let from = at.saturating_sub(run_up);
@@ -81,7 +81,7 @@ pub async fn moment(
 
     let agents = agents_of(&history.assignments);
     let since = from.max(at.saturating_sub(MARKS_MS));
-    history.marks = marks(tx, organisation_id, agents, since, at).await?;
+    history.watermarks = marks(tx, organisation_id, agents, since, at).await?;
     Ok((span, history, found))
 }
 

@@ -9,7 +9,7 @@ use crate::params;
 use crate::{StoreError, Tx};
 use hyperverge_control_core::ids::{IncidentId, OrganisationId, UserId};
 use hyperverge_control_core::incident::EventKind;
-use hyperverge_control_core::paging::Mark;
+use hyperverge_control_core::paging::ReconcileRequest;
 use hyperverge_control_core::time::Timestamp;
 
 /// SQL condition matching the open, already notified incidents in the group led by incident `$2`.
@@ -130,7 +130,7 @@ pub async fn unacknowledge(
         insert_event_of(tx, organisation_id, *id, user_id, event, now).await?;
     }
 
-    let mark = |id: &IncidentId| Mark {
+    let mark = |id: &IncidentId| ReconcileRequest {
         incident_id: *id,
         due_at: Timestamp::UNIX_EPOCH,
         announced_since: None,

@@ -4,7 +4,7 @@ use crate::params;
 use crate::{Row, StoreError, Tx, listed_id, rows_text};
 use hyperverge_control_core::ids::{IncidentId, OrganisationId};
 use hyperverge_control_core::incident::{Announcement, Finding};
-use hyperverge_control_core::paging::Regrade;
+use hyperverge_control_core::paging::SeverityChange;
 use hyperverge_control_core::time::Timestamp;
 use serde_json::json;
 use std::collections::BTreeMap;
@@ -47,7 +47,7 @@ pub async fn keep_warnings(
 pub async fn regrade(
     tx: &mut Tx,
     organisation_id: OrganisationId,
-    regrades: &[Regrade],
+    regrades: &[SeverityChange],
     now: Timestamp,
 ) -> Result<(), StoreError> {
     const SEVERITY: &str = "UPDATE incidents SET severity = $3
@@ -57,7 +57,7 @@ pub async fn regrade(
             acknowledged_by = NULL, acknowledged_as = NULL
         WHERE organisation_id = $1 AND id = $2 AND state = 'acknowledged'";
 
-    for Regrade { incident_id, severity, needs_acknowledgement } in regrades {
+    for SeverityChange { incident_id, severity, needs_acknowledgement } in regrades {
         tx.execute(SEVERITY, params![organisation_id, *incident_id, severity.as_str()]).await?;
         if *needs_acknowledgement {
             tx.execute(REOPEN, params![organisation_id, *incident_id, now]).await?;

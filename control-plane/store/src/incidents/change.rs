@@ -10,7 +10,7 @@ use crate::{StoreError, Tx, json_text, listed_id, rows_text};
 use hyperverge_control_base::clock;
 use hyperverge_control_core::correlation::RegionView;
 use hyperverge_control_core::ids::{IncidentId, OrganisationId};
-use hyperverge_control_core::incident::{self, Change, Condition, EventKind, Open, Track};
+use hyperverge_control_core::incident::{self, Change, Condition, EventKind, OpenIncident, Track};
 use hyperverge_control_core::notification::NoticeRegion;
 use hyperverge_control_core::subject::SubjectKind;
 use hyperverge_control_core::time::Timestamp;
@@ -57,15 +57,15 @@ pub async fn follow(
     tx: &mut Tx,
     organisation_id: OrganisationId,
     subject: &Subject,
-    condition: impl FnOnce(Option<&Open>) -> Condition,
+    condition: impl FnOnce(Option<&OpenIncident>) -> Condition,
     evidence: Value,
     now: Timestamp,
 ) -> Result<(Option<Change>, Option<IncidentId>), StoreError> {
     let (incident, open) = open_of(tx, organisation_id, subject.kind, &subject.id).await?.unzip();
     let condition = condition(open.as_ref());
-    let summary = condition.summary().map(str::to_owned);
+    let summary = condition.failure_summary().map(str::to_owned);
 
-    let Some(change) = incident::follow(open.as_ref(), condition, now) else {
+    let Some(change) = incident::reconcile(open.as_ref(), condition, now) else {
         if let Some((it, summary)) =
             incident.as_ref().zip(summary).filter(|(it, new)| it.summary != *new)
         {
@@ -148,7 +148,7 @@ impl<'a> Numbered<'a> {
             incident_id: self.id,
             event_number: self.number,
             kind: asked.kind,
-            quiet: asked.quiet,
+            quiet: asked.is_low_priority,
             due_at: asked.due_at,
             created_at: now,
         })
@@ -233,7 +233,7 @@ async fn update(
         row["resolved_at"] = over.then_some(now.as_millis()).into();
         row["started_at"] = one.of.change.started_at.as_millis().into();
         let flaps = one.of.incident.as_ref().is_some_and(|known| known.flaps);
-        row["flaps"] = one.of.change.flaps(flaps).into();
+        row["flaps"] = one.of.change.is_flapping_after(flaps).into();
         rows.push(row);
     }
     if rows.is_empty() {

@@ -15,7 +15,7 @@ use crate::{from_row, params};
 use hyperverge_control_core::correlation::{Scope, Verdict};
 use hyperverge_control_core::ids::{GroupId, IncidentId, MonitorId, OrganisationId, UserId};
 use hyperverge_control_core::incident::{Announcement, Details, IncidentState};
-use hyperverge_control_core::paging::LastDown;
+use hyperverge_control_core::paging::LastOutage;
 use hyperverge_control_core::severity::Severity;
 use hyperverge_control_core::subject::SubjectKind;
 use hyperverge_control_core::time::Timestamp;
@@ -250,7 +250,7 @@ pub async fn downs(
     tx: &mut Tx,
     organisation_id: OrganisationId,
     monitor_ids: Vec<MonitorId>,
-) -> Result<BTreeMap<MonitorId, LastDown>, StoreError> {
+) -> Result<BTreeMap<MonitorId, LastOutage>, StoreError> {
     let sql = crate::among!(tx, "SELECT subject_id, MAX(resolved_at) AS over_at,
             COUNT(*) - COUNT(resolved_at) AS open,
             COUNT(CASE WHEN resolved_at IS NULL AND verdict = 'down' THEN 1 END) AS down
@@ -265,7 +265,7 @@ pub async fn downs(
         let open = row.get::<i64>("open")? > 0;
         let over_at: Option<Timestamp> = row.get("over_at")?;
         let pages_now = row.get::<i64>("down")? > 0;
-        found.insert(id, LastDown { pages_now, over_at: over_at.filter(|_| !open) });
+        found.insert(id, LastOutage { is_ongoing: pages_now, resolved_at: over_at.filter(|_| !open) });
     }
     Ok(found)
 }
@@ -305,7 +305,7 @@ pub(super) fn read(row: &Row) -> Result<Incident, StoreError> {
         .. stays_warning: row.get("told_quietly")?, details: details(row)?,
         announcement: announced.map(|(at, finding)| Announcement { at, finding }),
     });
-    Ok(incident.with_old_details())
+    Ok(incident.with_legacy_details())
 }
 
 /// Parses the `details` column, falling back to the default so that unknown values from a newer

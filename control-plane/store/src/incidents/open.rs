@@ -5,7 +5,7 @@ use crate::params;
 use crate::{StoreError, Tx};
 use hyperverge_control_core::correlation::{RegionView, Scope};
 use hyperverge_control_core::ids::{IncidentId, OrganisationId};
-use hyperverge_control_core::incident::{Open, OutagePhase, Track};
+use hyperverge_control_core::incident::{OpenIncident, OutagePhase, Track};
 use hyperverge_control_core::notification::NoticeRegion;
 use hyperverge_control_core::subject::SubjectKind;
 use std::collections::BTreeMap;
@@ -16,7 +16,7 @@ pub async fn open_of(
     organisation_id: OrganisationId,
     kind: SubjectKind,
     subject_id: &str,
-) -> Result<Option<(Incident, Open)>, StoreError> {
+) -> Result<Option<(Incident, OpenIncident)>, StoreError> {
     let ids = vec![subject_id.to_owned()];
     Ok(open_of_all(tx, organisation_id, kind, ids).await?.remove(subject_id))
 }
@@ -28,7 +28,7 @@ pub async fn open_of_all(
     organisation_id: OrganisationId,
     kind: SubjectKind,
     subject_ids: Vec<String>,
-) -> Result<BTreeMap<String, (Incident, Open)>, StoreError> {
+) -> Result<BTreeMap<String, (Incident, OpenIncident)>, StoreError> {
     open_on(tx, organisation_id, kind, subject_ids, false).await
 }
 
@@ -42,7 +42,7 @@ pub async fn open_on(
     kind: SubjectKind,
     subject_ids: Vec<String>,
     of_certificates: bool,
-) -> Result<BTreeMap<String, (Incident, Open)>, StoreError> {
+) -> Result<BTreeMap<String, (Incident, OpenIncident)>, StoreError> {
     let plain = crate::among!(tx, "SELECT * FROM incidents WHERE organisation_id = $1
         AND subject_kind = $2 AND resolved_at IS NULL AND subject_id ", texts "$3",
         " ORDER BY subject_id, id");
@@ -52,7 +52,7 @@ pub async fn open_on(
     let sql = if of_certificates { plain } else { tx.for_update(plain, locking) };
     let rows = tx.fetch_all(sql, params![organisation_id, kind.as_str(), subject_ids]).await?;
 
-    let mut found: BTreeMap<IncidentId, (Incident, Open)> = BTreeMap::new();
+    let mut found: BTreeMap<IncidentId, (Incident, OpenIncident)> = BTreeMap::new();
     let all: Vec<Incident> = rows.iter().map(read).collect::<Result<_, _>>()?;
     for of_subject in all.chunk_by(|a, b| a.subject_id == b.subject_id) {
         let asked =
@@ -73,16 +73,16 @@ pub async fn open_on(
 }
 
 /// Builds the part of the open state that can be derived from the incident row alone.
-fn begun(incident: &Incident) -> Result<Open, StoreError> {
-    Ok(Open {
+fn begun(incident: &Incident) -> Result<OpenIncident, StoreError> {
+    Ok(OpenIncident {
         cause: incident.cause.clone(),
         regions: incident.regions.iter().map(to_view).collect::<Result<_, _>>()?,
         phase: OutagePhase::new(incident.paged, None),
-        flaps: incident.flaps,
+        is_flapping: incident.flaps,
         details: incident.details.clone(),
         stays_warning: incident.stays_warning || incident.acknowledged_at.is_some(),
-        is_above_warning: incident.track == Track::Outage,
-        ..Open::new(incident.verdict, incident.scope, incident.started_at, incident.opened_at)
+        has_open_warning: incident.track == Track::Outage,
+        ..OpenIncident::new(incident.verdict, incident.scope, incident.started_at, incident.opened_at)
     })
 }
 
@@ -90,7 +90,7 @@ fn begun(incident: &Incident) -> Result<Open, StoreError> {
 async fn past(
     tx: &mut Tx,
     organisation_id: OrganisationId,
-    found: &mut BTreeMap<IncidentId, (Incident, Open)>,
+    found: &mut BTreeMap<IncidentId, (Incident, OpenIncident)>,
 ) -> Result<(), StoreError> {
     let sql = crate::among!(tx, "SELECT incident_id, scope, verdict, MAX(at) AS at
         FROM incident_events WHERE organisation_id = $1 AND incident_id ", uuids "$2",
@@ -102,7 +102,7 @@ async fn past(
         let Some((_, open)) = found.get_mut(&id) else { continue };
         open.changed_at = open.changed_at.max(row.get("at")?);
         if row.get::<String>("verdict")? == "down" {
-            open.widest_down = open.widest_down.max(Some(row.word::<Scope>("scope")?));
+            open.max_down_scope = open.max_down_scope.max(Some(row.word::<Scope>("scope")?));
         }
     }
     Ok(())
@@ -112,7 +112,7 @@ async fn past(
 async fn waiting(
     tx: &mut Tx,
     organisation_id: OrganisationId,
-    found: &mut BTreeMap<IncidentId, (Incident, Open)>,
+    found: &mut BTreeMap<IncidentId, (Incident, OpenIncident)>,
 ) -> Result<(), StoreError> {
     let sql = crate::among!(tx, "SELECT incident_id, hold_reason FROM page_intents
         WHERE organisation_id = $1 AND settled_at IS NULL AND kind = 'opened' AND NOT quiet
@@ -142,7 +142,7 @@ fn to_view(region: &NoticeRegion) -> Result<RegionView, StoreError> {
         region: region.region.clone(),
         region_id: None,
         state,
-        since: region.since_ms,
+        since: region.since,
         reason: region.reason.clone(),
         message: region.message.clone(),
         failure: region.failure.clone(),

@@ -4,7 +4,7 @@ use crate::params;
 use crate::series::Series;
 use crate::{Row, StoreError, Tx, listed_bytes, rows_text};
 use hyperverge_control_core::ids::{MonitorId, OrganisationId};
-use hyperverge_control_core::latency::{Band, Baseline, Detector, Rule, SeenCertificate};
+use hyperverge_control_core::latency::{Band, Baseline, Detector, DetectorConfig, ObservedCertificate};
 use hyperverge_control_core::time::{TimeDelta, Timestamp};
 use hyperverge_protocol::duration::Span;
 use hyperverge_protocol::monitor::Kind;
@@ -22,7 +22,7 @@ pub const WHEN_LEARNING: Timestamp = Timestamp::from_millis(-1);
 pub struct DueSeries {
     pub series: Series,
     pub baseline: Baseline,
-    pub rule: Rule,
+    pub rule: DetectorConfig,
     /// The monitor's target revision, or `None` if the monitor is paused, deleted or no longer runs
     /// in this region.
     pub target_revision: Option<i64>,
@@ -98,7 +98,7 @@ pub async fn load(tx: &mut Tx, series: BTreeSet<i64>) -> Result<Vec<DueSeries>, 
                 get: read_until_us, target_revision;
                 .. detector: detector(row)?, certificate: certificate(row)?,
             }),
-            rule: Rule::of(kind, TimeDelta::from_millis(interval.cast_signed())),
+            rule: DetectorConfig::new(kind, TimeDelta::from_millis(interval.cast_signed())),
             target_revision: schedule.and(row.get::<Option<i64>>("present_target")?),
         })
     };
@@ -168,10 +168,10 @@ fn detector(row: &Row) -> Result<Detector, StoreError> {
     Ok(body.and_then(|body| Detector::decode(body.as_slice()).ok()).unwrap_or_default())
 }
 
-pub(super) fn certificate(row: &Row) -> Result<Option<SeenCertificate>, StoreError> {
+pub(super) fn certificate(row: &Row) -> Result<Option<ObservedCertificate>, StoreError> {
     let expires_s: Option<i64> = row.get("certificate_expires_s")?;
     let both = expires_s.zip(row.get::<Option<Timestamp>>("certificate_since")?);
-    Ok(both.map(|(expires_s, since)| SeenCertificate { expires_s, since }))
+    Ok(both.map(|(expires_s, since)| ObservedCertificate { expires_s, since }))
 }
 
 fn numbers(series: BTreeSet<i64>) -> String {

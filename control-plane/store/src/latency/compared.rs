@@ -6,7 +6,7 @@ use crate::{Row, StoreError, Tx, results, states};
 use hyperverge_control_core::correlation::{MonitorRegion, Thresholds, view};
 use hyperverge_control_core::differences::{ComparedMonitor, ComparedRegion};
 use hyperverge_control_core::ids::{MonitorId, OrganisationId, RegionId};
-use hyperverge_control_core::latency::SeenCertificate;
+use hyperverge_control_core::latency::ObservedCertificate;
 use hyperverge_control_core::time::{Micros, TimeDelta, Timestamp};
 use std::collections::BTreeMap;
 use std::ops::Range;
@@ -91,11 +91,11 @@ pub async fn monitors(
         let (id, spec) = (monitor.monitor_id, &monitor.spec);
         let region = |seat: &MonitorRegion| {
             let place = (id, seat.region_id?);
-            let seen = view(seat, Thresholds::of(spec).stale_after_ms, now);
+            let seen = view(seat, Thresholds::from_spec(spec).stale_after, now);
             let (limit, certificate) = usual.get(&place).copied().unwrap_or_default();
             let (check, slowdown) = (newest.remove(&place), open.remove(&place));
             let duration = check.as_ref().and_then(results::CurrentResult::duration_us);
-            (seat.no_vote.is_none() || slowdown.is_some()).then(|| ComparedRegion {
+            (seat.vote_exclusion.is_none() || slowdown.is_some()).then(|| ComparedRegion {
                 id: place.1,
                 name: seen.region,
                 state: seen.state,
@@ -106,7 +106,7 @@ pub async fn monitors(
                 checked_at: check.as_ref().map_or(now, |check| check.started_us.to_millis()),
                 address: check.and_then(|check| check.address),
                 slowdown: slowdown.and_then(|mut found| found.pop()),
-                is_above_band: duration.zip(limit).map(|(duration, limit)| duration > limit),
+                is_above_baseline: duration.zip(limit).map(|(duration, limit)| duration > limit),
                 certificate,
             })
         };
@@ -115,15 +115,15 @@ pub async fn monitors(
             id,
             name: spec.name.clone(),
             labels: spec.labels.clone(),
-            interval_ms: TimeDelta::from_std(spec.interval.0),
-            regions: monitor.seats.iter().filter_map(region).collect(),
+            interval: TimeDelta::from_std(spec.interval.0),
+            regions: monitor.regions.iter().filter_map(region).collect(),
         }
     });
     Ok(compared.collect())
 }
 
 /// A series' upper bound for normal response times, and its last observed certificate.
-type Usual = (Option<Micros>, Option<SeenCertificate>);
+type Usual = (Option<Micros>, Option<ObservedCertificate>);
 
 async fn usual(
     tx: &mut Tx,

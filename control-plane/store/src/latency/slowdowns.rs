@@ -4,7 +4,7 @@ use crate::params;
 use crate::series::Series;
 use crate::{Row, StoreError, Tx};
 use hyperverge_control_core::ids::{MonitorId, OrganisationId, RegionId};
-use hyperverge_control_core::latency::{Ending, Slowdown};
+use hyperverge_control_core::latency::{SlowdownEndReason, Slowdown};
 use hyperverge_control_core::time::Timestamp;
 use std::collections::BTreeMap;
 use std::ops::Range;
@@ -23,7 +23,7 @@ pub async fn put(
         SET ended_at = $5, ending = $6, resolved_at = $8, phase = $9, usual_us = $10,
             observed_us = $11, factor = $12";
 
-    let Slowdown { started_at, end, phase, usual, observed, factor } = *slowdown;
+    let Slowdown { started_at, end, phase, baseline: usual, observed, factor } = *slowdown;
     let (ended_at, ending) = end.map(|(at, ending)| (at, ending.as_str())).unzip();
     let mut values = params![series.organisation_id, series.monitor_id, series.region_id];
     values.extend(params![started_at, ended_at, ending, now, end.map(|_| now)]);
@@ -71,7 +71,7 @@ pub async fn newest_ending(
     organisation_id: OrganisationId,
     region_id: Option<RegionId>,
     since: Timestamp,
-) -> Result<Option<(Timestamp, Ending)>, StoreError> {
+) -> Result<Option<(Timestamp, SlowdownEndReason)>, StoreError> {
     const SQL: &str = "SELECT ended_at, ending FROM slowdowns
         WHERE organisation_id = $1 AND region_id = COALESCE($2, region_id) AND resolved_at >= $3
         ORDER BY resolved_at DESC, ended_at DESC LIMIT 1";
@@ -92,7 +92,7 @@ fn read(row: &Row) -> Result<Slowdown, StoreError> {
         started_at: row.get("started_at")?,
         end: row.get::<Option<Timestamp>>("ended_at")?.zip(row.optional_word("ending")?),
         phase: row.optional_word("phase")?,
-        usual: row.get("usual_us")?,
+        baseline: row.get("usual_us")?,
         observed: row.get("observed_us")?,
         factor: row.get("factor")?,
     })

@@ -44,19 +44,19 @@ fn bind(checks: &[NewCheck<'_>]) -> Result<PgArguments, sqlx::error::BoxDynError
 
     let mut a = PgArguments::default();
     a.add(column(checks, |check| check.series))?;
-    a.add(column(checks, |check| check.row.due_us.as_micros()))?;
+    a.add(column(checks, |check| check.row.due.as_micros()))?;
     a.add(column(checks, |check| check.row.revision))?;
     a.add(column(checks, |check| check.burst_index))?;
     a.add(column(checks, |check| check.row.slot))?;
     a.add(column(checks, |check| check.agent))?;
     a.add(column(checks, |check| check.row.outcome))?;
-    a.add(column(checks, |check| (check.row.started_us - check.row.due_us).as_micros()))?;
-    a.add(column(checks, |check| (check.row.ended_us - check.row.started_us).as_micros()))?;
-    a.add(column(checks, |check| check.row.resolve_us.map(Micros::as_micros)))?;
-    a.add(column(checks, |check| check.row.connect_us.map(Micros::as_micros)))?;
-    a.add(column(checks, |check| check.row.tls_us.map(Micros::as_micros)))?;
-    a.add(column(checks, |check| check.row.processing_us.map(Micros::as_micros)))?;
-    a.add(column(checks, |check| check.row.transfer_us.map(Micros::as_micros)))?;
+    a.add(column(checks, |check| (check.row.started - check.row.due).as_micros()))?;
+    a.add(column(checks, |check| (check.row.ended - check.row.started).as_micros()))?;
+    a.add(column(checks, |check| check.row.resolve.map(Micros::as_micros)))?;
+    a.add(column(checks, |check| check.row.connect.map(Micros::as_micros)))?;
+    a.add(column(checks, |check| check.row.tls.map(Micros::as_micros)))?;
+    a.add(column(checks, |check| check.row.processing.map(Micros::as_micros)))?;
+    a.add(column(checks, |check| check.row.transfer.map(Micros::as_micros)))?;
     a.add(column(checks, |check| check.row.address.clone()))?;
     a.add(column(checks, |check| check.row.status))?;
     a.add(column(checks, |check| check.row.body_bytes))?;

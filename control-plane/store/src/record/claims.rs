@@ -5,7 +5,7 @@
 use crate::params;
 use crate::{StoreError, Tx, listed_id, rows_text};
 use hyperverge_control_core::ids::{MonitorId, OrganisationId};
-use hyperverge_control_core::record::Mark;
+use hyperverge_control_core::record::RecomputeRequest;
 use hyperverge_control_core::time::Timestamp;
 use serde_json::json;
 use std::collections::BTreeSet;
@@ -36,7 +36,7 @@ pub async fn finish(
     tx: &mut Tx,
     organisation_id: OrganisationId,
     is_upgrade: bool,
-    remainders: &[(MonitorId, Option<(Mark, Timestamp)>)],
+    remainders: &[(MonitorId, Option<(RecomputeRequest, Timestamp)>)],
 ) -> Result<(), StoreError> {
     let delete = crate::among!(tx, "DELETE FROM outdated_records
         WHERE organisation_id = $1 AND is_upgrade = $2 AND monitor_id ", uuids "$3", "");

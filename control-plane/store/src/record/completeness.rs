@@ -1,12 +1,12 @@
 //! Determines how much of each monitor's verdict history is complete. See
-//! `hyperverge_control_core::uptime::RecordMark`.
+//! `hyperverge_control_core::uptime::HistoryCoverage`.
 
 use crate::{StoreError, Tx, params, presence, states};
 use hyperverge_control_base::roles::Role;
 use hyperverge_control_core::correlation::Thresholds;
 use hyperverge_control_core::ids::{MonitorId, OrganisationId};
 use hyperverge_control_core::time::{TimeDelta, Timestamp};
-use hyperverge_control_core::uptime::RecordMark;
+use hyperverge_control_core::uptime::HistoryCoverage;
 use std::collections::BTreeMap;
 
 /// History that lags by less than this is treated as complete, because agents can take up to ten
@@ -18,7 +18,7 @@ pub async fn completeness(
     tx: &mut Tx,
     organisation_id: OrganisationId,
     monitor_ids: &[MonitorId],
-) -> Result<BTreeMap<MonitorId, RecordMark>, StoreError> {
+) -> Result<BTreeMap<MonitorId, HistoryCoverage>, StoreError> {
     let sql = crate::among!(tx, "SELECT * FROM (SELECT m.monitor_id,
             (SELECT MAX(CASE WHEN g.complete_through > a.assigned_at
                     THEN g.complete_through ELSE a.assigned_at END)
@@ -42,7 +42,7 @@ pub async fn completeness(
         let reported_through = through.filter(|at| *at < now - LAG_MS);
         // Skip monitors without agents, because heartbeat verdicts are never recalculated.
         late.extend(through.and(row.get::<Option<Timestamp>>("late_from")?).map(|from| (id, from)));
-        marks.insert(id, RecordMark { reported_through, overdue_at, ..RecordMark::default() });
+        marks.insert(id, HistoryCoverage { reported_through, overdue_at, ..HistoryCoverage::default() });
     }
     if marks.is_empty() {
         return Ok(marks);
@@ -55,11 +55,11 @@ pub async fn completeness(
     let ids = Vec::from_iter(marks.keys().copied());
     for (id, _, spec) in states::specs(tx, organisation_id, &ids).await? {
         let Some(mark) = marks.get_mut(&id) else { continue };
-        mark.stale_after_ms = Thresholds::of(&spec).stale_after_ms;
+        mark.stale_after = Thresholds::from_spec(&spec).stale_after;
         if let Some(from) = late.get(&id) {
             // Clamp to `from`, because earlier history is already calculated. The last result may
             // be older than `from`, but that isn't known here.
-            mark.absences = absences.iter().map(|it| it.start.max(*from)..it.end).collect();
+            mark.gateway_outages = absences.iter().map(|it| it.start.max(*from)..it.end).collect();
         }
     }
     Ok(marks)

@@ -5,7 +5,7 @@ use crate::params;
 use crate::{StoreError, Tx, listed_id, rows_text, uptime};
 use hyperverge_control_core::correlation::Verdict;
 use hyperverge_control_core::ids::{MonitorId, OrganisationId};
-use hyperverge_control_core::record::{Correction, Rewrite};
+use hyperverge_control_core::record::{Correction, HistoryRewrite};
 use hyperverge_control_core::time::Timestamp;
 use serde_json::json;
 use std::iter::repeat;
@@ -14,7 +14,7 @@ use std::iter::repeat;
 pub async fn write(
     tx: &mut Tx,
     organisation_id: OrganisationId,
-    records: &[(Span, &Rewrite)],
+    records: &[(Span, &HistoryRewrite)],
     now: Timestamp,
 ) -> Result<(), StoreError> {
     let changed: Vec<_> =

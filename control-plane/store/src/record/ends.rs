@@ -5,7 +5,7 @@ use crate::history::listed_spans;
 use crate::params;
 use crate::{Row, StoreError, Tx, rows_text};
 use hyperverge_control_core::ids::{IncidentId, MonitorId, OrganisationId};
-use hyperverge_control_core::record::HOLD_MS;
+use hyperverge_control_core::record::MAX_RESOLUTION_DELAY;
 use hyperverge_control_core::time::{TimeDelta, Timestamp};
 use serde_json::json;
 use std::collections::{BTreeMap, BTreeSet};
@@ -55,7 +55,7 @@ pub async fn hold_ends(
     let (held, monitors): (Vec<IncidentId>, _) =
         held.map(|end| (end.incident_id, end.monitor_id)).unzip();
     if !held.is_empty() {
-        tx.execute(hold, params![organisation_id, now, HOLD_MS, HOLD_REASON, held]).await?;
+        tx.execute(hold, params![organisation_id, now, MAX_RESOLUTION_DELAY, HOLD_REASON, held]).await?;
         put_first(tx, organisation_id, monitors).await?;
     }
     Ok(())
@@ -150,5 +150,5 @@ pub async fn release_ends(
                     AND i.subject_id = l.subject_id
                     AND COALESCE(i.recovered_at, i.resolved_at, 0) <= l.until_at)");
     let rows = recorded.iter().map(|(id, until)| json!({ "subject_id": id, "until_at": until }));
-    tx.execute(sql, params![organisation_id, HOLD_MS, HOLD_REASON, rows_text(rows)]).await
+    tx.execute(sql, params![organisation_id, MAX_RESOLUTION_DELAY, HOLD_REASON, rows_text(rows)]).await
 }

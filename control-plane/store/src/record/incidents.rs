@@ -7,7 +7,7 @@ use crate::{from_row, params};
 use hyperverge_control_core::correlation::FAILURE_RATE;
 use hyperverge_control_core::ids::{IncidentId, MonitorId, OrganisationId};
 use hyperverge_control_core::incident::CorrectedSpan;
-use hyperverge_control_core::record::KnownIncident;
+use hyperverge_control_core::record::ExistingIncident;
 use hyperverge_control_core::time::Timestamp;
 use std::collections::BTreeMap;
 
@@ -20,7 +20,7 @@ pub async fn known_incidents(
     tx: &mut Tx,
     organisation_id: OrganisationId,
     spans: &[Span],
-) -> Result<BTreeMap<MonitorId, Vec<KnownIncident>>, StoreError> {
+) -> Result<BTreeMap<MonitorId, Vec<ExistingIncident>>, StoreError> {
     let sql = crate::listed!(tx, "$2", [monitor_id uuid, subject_id text, from_at bigint, until_at bigint],
         "SELECT * FROM (SELECT l.monitor_id, i.id, i.started_at, i.flaps, i.cause,
             ROW_NUMBER() OVER (PARTITION BY l.monitor_id ORDER BY i.id) AS place,
@@ -42,7 +42,7 @@ pub async fn known_incidents(
         WHERE place <= $3 ORDER BY place");
     let values = params![organisation_id, listed_spans(spans), INCIDENTS];
     let read = |row: &Row| {
-        Ok(from_row!(row => KnownIncident {
+        Ok(from_row!(row => ExistingIncident {
             get: id, started_at, ended_at, last_down_at, notified_at, flaps, is_local;
             .. is_rate: row.get::<Option<String>>("cause")?.as_deref() == Some(FAILURE_RATE),
         }))

@@ -74,7 +74,7 @@ pub async fn inputs(
     windows: &mut [(MonitorId, &mut Window)],
 ) -> Result<Vec<History>, StoreError> {
     let mut spans = Vec::new();
-    for (monitor_id, Window { read, .. }) in windows.iter() {
+    for (monitor_id, Window { read_range: read, .. }) in windows.iter() {
         spans.push(Span {
             organisation_id,
             monitor_id: *monitor_id,
@@ -100,11 +100,11 @@ pub async fn inputs(
     for ((monitor_id, window), history) in windows.iter_mut().zip(&mut found) {
         while let Some((series, checks)) = checks.next_if(|(it, _)| it.monitor_id == *monitor_id) {
             if let Some(last) = checks.get(CHECKS - 1) {
-                window.read.end = window.read.end.min(last.row.due_us.to_millis());
+                window.read_range.end = window.read_range.end.min(last.row.due.to_millis());
                 window.range.end = window
                     .range
                     .end
-                    .min(window.read.end)
+                    .min(window.read_range.end)
                     .max(window.range.start + TimeDelta::MILLISECOND);
             }
             let dated = checks.into_iter().filter(|check| !check.is_undated());

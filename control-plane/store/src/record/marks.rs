@@ -7,9 +7,9 @@ use crate::history::Span;
 use crate::limits::RECORD_BACKLOG;
 use crate::{Row, StoreError, Tx, listed_id, rows_text};
 use crate::{from_row, params};
-use hyperverge_control_core::evaluation::Outdated;
+use hyperverge_control_core::evaluation::OutdatedHistory;
 use hyperverge_control_core::ids::{MonitorId, OrganisationId};
-use hyperverge_control_core::record::{Cause, LATE_AFTER_MS, Mark};
+use hyperverge_control_core::record::{RecomputeCause, LATE_RESULT_THRESHOLD, RecomputeRequest};
 use hyperverge_control_core::time::{TimeDelta, Timestamp};
 use serde_json::json;
 use std::collections::BTreeMap;
@@ -29,7 +29,7 @@ const LONGEST_WAIT_MS: TimeDelta = TimeDelta::from_mins(10);
 pub struct Claimed {
     pub organisation_id: OrganisationId,
     pub monitor_id: MonitorId,
-    pub mark: Mark,
+    pub mark: RecomputeRequest,
 }
 
 impl Claimed {
@@ -46,7 +46,7 @@ pub enum MarkReason<'a> {
     /// Evaluation changed the monitors' states. The map gives the earliest due time per monitor,
     /// which is ignored if results were late.
     Evaluation(&'a BTreeMap<MonitorId, Timestamp>),
-    /// Results arrived at least [`LATE_AFTER_MS`] late. A recent mark already covers such results,
+    /// Results arrived at least [`LATE_RESULT_THRESHOLD`] late. A recent mark already covers such results,
     /// so most backlog batches need no write.
     Backlog,
 }
@@ -55,7 +55,7 @@ pub enum MarkReason<'a> {
 pub async fn mark(
     tx: &mut Tx,
     organisation_id: OrganisationId,
-    monitors: &BTreeMap<MonitorId, Outdated>,
+    monitors: &BTreeMap<MonitorId, OutdatedHistory>,
     reason: MarkReason<'_>,
     now: Timestamp,
 ) -> Result<(), StoreError> {
@@ -78,10 +78,10 @@ pub async fn mark(
 
     let (covered, waits) = match reason {
         MarkReason::Evaluation(waits) => (now, Some(waits)),
-        MarkReason::Backlog => (now - LATE_AFTER_MS, None),
+        MarkReason::Backlog => (now - LATE_RESULT_THRESHOLD, None),
     };
     let rows = monitors.iter().map(|(monitor_id, outdated)| {
-        let cause = if outdated.is_late { Cause::Late } else { Cause::Change };
+        let cause = if outdated.is_late { RecomputeCause::LateResults } else { RecomputeCause::StateChange };
         let wait = waits.and_then(|it| it.get(monitor_id)).filter(|_| !outdated.is_late);
         let due_at = wait.copied().unwrap_or(Timestamp::UNIX_EPOCH).max(now + WAIT_MS);
         json!({ "monitor_id": listed_id(*monitor_id), "cause": cause.as_str(), "from_at": outdated.from, "due_at": due_at })
@@ -148,7 +148,7 @@ pub async fn claim(
 }
 
 fn read(row: &Row) -> Result<Claimed, StoreError> {
-    let mark = from_row!(row => Mark {
+    let mark = from_row!(row => RecomputeRequest {
         get: marked_at;
         word: cause;
         .. from: row.get("from_at")?, until: row.get("until_at")?,

@@ -1,6 +1,6 @@
 //! Stores results and missed slots.
 
-use super::{NewMissed, NewResult, Origin};
+use super::{NewMissedRange, NewResult, Origin};
 use crate::latency::bands;
 use crate::params;
 use crate::{StoreError, Tx, TxKind, listed_id, rows_text, series};
@@ -63,11 +63,11 @@ pub async fn insert_all(
                 series: known.id,
                 agent,
                 burst_index: match origin.undated {
-                    true => undated_index(row.burst_id.as_uuid()),
-                    false => row.burst_index,
+                    true => undated_index(row.confirmation_id.as_uuid()),
+                    false => row.confirmation_index,
                 },
-                burst_id: (!row.burst_id.is_nil()).then_some(row.burst_id),
-                arrival_ms: origin.received_at - row.due_us.floor_millis(),
+                burst_id: (!row.confirmation_id.is_nil()).then_some(row.confirmation_id),
+                arrival_ms: origin.received_at - row.due.floor_millis(),
                 behind_ms: origin.complete_through.map(|through| origin.received_at - through),
                 row,
             });
@@ -111,7 +111,7 @@ pub(super) fn undated_index(boot: Uuid) -> i64 {
 pub async fn insert_missed(
     tx: &mut Tx,
     origin: &Origin,
-    ranges: &[NewMissed],
+    ranges: &[NewMissedRange],
 ) -> Result<(), StoreError> {
     if ranges.is_empty() {
         return Ok(());

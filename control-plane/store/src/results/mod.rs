@@ -31,7 +31,7 @@ use hyperverge_control_core::time::Timestamp;
 
 pub use current::{CurrentResult, current};
 pub use evidence::{Evidence, evidence};
-pub use hyperverge_control_core::results::{NewMissed, NewResult, missed_word};
+pub use hyperverge_control_core::results::{NewMissedRange, NewResult, missed_reason_code};
 pub(crate) use insert::NewCheck;
 pub use insert::{insert, insert_all, insert_missed};
 pub use newest::newest;

@@ -2,7 +2,7 @@
 
 use crate::params;
 use crate::{StoreError, Tx};
-use hyperverge_control_core::correlation::Newest;
+use hyperverge_control_core::correlation::LatestCheck;
 use hyperverge_control_core::ids::{MonitorId, OrganisationId, RegionId};
 use hyperverge_control_core::time::TimestampMicros;
 use std::collections::BTreeMap;
@@ -17,7 +17,7 @@ pub async fn newest(
     organisation_id: OrganisationId,
     region_id: RegionId,
     monitor_ids: Vec<MonitorId>,
-) -> Result<BTreeMap<(MonitorId, i64), Newest>, StoreError> {
+) -> Result<BTreeMap<(MonitorId, i64), LatestCheck>, StoreError> {
     // `COALESCE` falls back to confirmation checks if there is no scheduled check yet.
     let sql = crate::among!(tx, "SELECT s.monitor_id, c.revision, c.slot, c.burst_index,
             c.due_us + c.late_us AS started_us
@@ -32,7 +32,7 @@ pub async fn newest(
             AND c.burst_index >= 0 AND s.monitor_id ", uuids "$3", "");
     let rows = tx.fetch_all(sql, params![organisation_id, region_id, monitor_ids]).await?;
 
-    let mut found: BTreeMap<(MonitorId, i64), Newest> = BTreeMap::new();
+    let mut found: BTreeMap<(MonitorId, i64), LatestCheck> = BTreeMap::new();
     for row in &rows {
         let of_confirmation = row.get::<i64>("burst_index")? > 0;
         // Use the previous slot for a confirmation check, because its own slot's scheduled check
@@ -40,7 +40,7 @@ pub async fn newest(
         let slot = row.get::<i64>("slot")? - i64::from(of_confirmation);
         let started_at = row.get::<TimestampMicros>("started_us")?.to_millis();
         let key = (row.get("monitor_id")?, row.get("revision")?);
-        let newest = found.entry(key).or_insert(Newest { slot, started_at });
+        let newest = found.entry(key).or_insert(LatestCheck { slot, started_at });
         if !of_confirmation {
             newest.slot = slot;
         }

@@ -8,7 +8,7 @@ use crate::history::DATED_FROM_US;
 use crate::params;
 use crate::series::Series;
 use crate::{Row, StoreError, Tx};
-use hyperverge_control_core::history::Through;
+use hyperverge_control_core::history::BatchWatermark;
 use hyperverge_control_core::ids::{ConfirmationId, MonitorId, OrganisationId, RegionId};
 use hyperverge_control_core::results::NewResult;
 use hyperverge_control_core::series::StoredCheck;
@@ -137,35 +137,35 @@ pub async fn watched(
 
 fn check(row: &Row) -> Result<StoredCheck, StoreError> {
     let through = match (row.get::<Option<i64>>("batch")?, row.get("complete_through")?) {
-        (None, _) => Through::Forgotten,
-        (Some(_), None) => Through::Unsaid,
-        (Some(_), Some(through)) => Through::Said(through),
+        (None, _) => BatchWatermark::Pruned,
+        (Some(_), None) => BatchWatermark::Absent,
+        (Some(_), Some(through)) => BatchWatermark::Reported(through),
     };
     let burst_id: ConfirmationId = row.get("burst_id")?;
     Ok(StoredCheck {
         agent_id: row.get("agent_id")?,
         received_at: row.get("received_at")?,
-        through,
+        complete_through: through,
         row: NewResult {
             monitor_id: row.get("monitor_id")?,
             revision: row.get("revision")?,
             slot: row.get("slot")?,
-            burst_id,
-            burst_index: match row.get("undated")? {
+            confirmation_id: burst_id,
+            confirmation_index: match row.get("undated")? {
                 true => undated_index(burst_id.as_uuid()),
                 false => row.get("burst_index")?,
             },
-            due_us: row.get("due_us")?,
-            started_us: row.get("started_us")?,
-            ended_us: row.get("ended_us")?,
+            due: row.get("due_us")?,
+            started: row.get("started_us")?,
+            ended: row.get("ended_us")?,
             outcome: row.get("outcome")?,
             reason: row.get("reason")?,
             message: row.get("message")?,
-            resolve_us: row.get("resolve_us")?,
-            connect_us: row.get("connect_us")?,
-            tls_us: row.get("tls_us")?,
-            processing_us: row.get("processing_us")?,
-            transfer_us: row.get("transfer_us")?,
+            resolve: row.get("resolve_us")?,
+            connect: row.get("connect_us")?,
+            tls: row.get("tls_us")?,
+            processing: row.get("processing_us")?,
+            transfer: row.get("transfer_us")?,
             address: row.get("address")?,
             status: row.get("status")?,
             certificate_expires_s: row.get("certificate_expires_s")?,

@@ -6,7 +6,7 @@ use super::{Direction, Outcomes};
 use crate::params;
 use crate::series::Series;
 use crate::{Dialect, StoreError, Tx, gather, gathered};
-use hyperverge_control_core::history::Through;
+use hyperverge_control_core::history::BatchWatermark;
 use hyperverge_control_core::ids::{ConfirmationId, MonitorId};
 use hyperverge_control_core::results::NewResult;
 use hyperverge_control_core::series::StoredCheck;
@@ -137,7 +137,7 @@ pub(super) async fn selected_recent(
 
     let checks = rows.into_iter().map(|row| row.check(series.monitor_id));
     let mut checks: Vec<StoredCheck> = checks.collect::<Result<_, _>>()?;
-    checks.sort_by_key(StoredCheck::key);
+    checks.sort_by_key(StoredCheck::sort_key);
     Ok(checks)
 }
 
@@ -150,27 +150,27 @@ impl CheckRow {
         Ok(StoredCheck {
             agent_id: self.agent_id,
             received_at,
-            through: match self.behind_ms {
-                Some(behind) => Through::Said(received_at - behind),
-                None => Through::Unsaid,
+            complete_through: match self.behind_ms {
+                Some(behind) => BatchWatermark::Reported(received_at - behind),
+                None => BatchWatermark::Absent,
             },
             row: NewResult {
                 monitor_id,
                 revision: self.revision,
                 slot: self.slot,
-                burst_id: burst_id.map_err(|error| unreadable("burst_id", error))?,
-                burst_index: self.burst_index,
-                due_us: self.due_us,
-                started_us,
-                ended_us: started_us + self.total_us,
+                confirmation_id: burst_id.map_err(|error| unreadable("burst_id", error))?,
+                confirmation_index: self.burst_index,
+                due: self.due_us,
+                started: started_us,
+                ended: started_us + self.total_us,
                 outcome: self.outcome,
                 reason: self.reason,
                 message: self.message,
-                resolve_us: self.resolve_us,
-                connect_us: self.connect_us,
-                tls_us: self.tls_us,
-                processing_us: self.processing_us,
-                transfer_us: self.transfer_us,
+                resolve: self.resolve_us,
+                connect: self.connect_us,
+                tls: self.tls_us,
+                processing: self.processing_us,
+                transfer: self.transfer_us,
                 address: self.address,
                 status: self.status,
                 certificate_expires_s: self.certificate_expires_s,

@@ -10,7 +10,7 @@ use crate::params;
 use crate::series::{self, Series};
 use crate::{StoreError, Tx};
 use hyperverge_control_core::ids::{MonitorId, OrganisationId};
-use hyperverge_control_core::series::{DAY_US, day_of};
+use hyperverge_control_core::series::{DAY_US, epoch_day};
 use hyperverge_control_core::time::{Micros, TimestampMicros};
 use std::ops::RangeInclusive;
 
@@ -67,7 +67,7 @@ async fn packed_stop(
     const SQL: &str = "SELECT day, checks FROM segments
         WHERE series = $1 AND day BETWEEN $2 AND $3 ORDER BY day DESC LIMIT $4";
 
-    let (first, last) = (day_of(*range.start()), day_of(*range.end()));
+    let (first, last) = (epoch_day(*range.start()), epoch_day(*range.end()));
     let mut days: Vec<(i64, i64)> = Vec::new();
     for series in all {
         for row in tx.fetch_all(SQL, params![series.id, first, last, SEARCHED_DAYS + 1]).await? {

@@ -7,7 +7,7 @@ use crate::params;
 use crate::series::{self, Series};
 use crate::{StoreError, Tx, segments};
 use hyperverge_control_core::ids::{MonitorId, OrganisationId};
-use hyperverge_control_core::series::{StoredCheck, day_of};
+use hyperverge_control_core::series::{StoredCheck, epoch_day};
 use hyperverge_control_core::time::TimestampMicros;
 use std::ops::RangeInclusive;
 
@@ -43,8 +43,8 @@ impl Selection {
     pub(super) fn first_of(&self, mut found: Vec<StoredCheck>) -> Vec<StoredCheck> {
         // A compacted check may have been received again as a row. The stable sort keeps the
         // compacted copy, which takes precedence until its day is compacted again.
-        found.sort_by_key(StoredCheck::key);
-        found.dedup_by_key(|check| check.key());
+        found.sort_by_key(StoredCheck::sort_key);
+        found.dedup_by_key(|check| check.sort_key());
         if self.direction == Direction::NewestFirst {
             found.reverse();
         }
@@ -81,7 +81,7 @@ pub async fn latest(
     if found.len() < most {
         found = selected(tx, series, &selection).await?;
     }
-    found.retain(|check| check.row.burst_index >= 0);
+    found.retain(|check| check.row.confirmation_index >= 0);
     Ok(selection.first_of(found))
 }
 
@@ -105,7 +105,7 @@ pub(super) async fn packed(
     selection: &Selection,
 ) -> Result<Vec<StoredCheck>, StoreError> {
     let Selection { ref range, outcomes, direction, most } = *selection;
-    let (mut first, mut last) = (day_of(*range.start()), day_of(*range.end()));
+    let (mut first, mut last) = (epoch_day(*range.start()), epoch_day(*range.end()));
 
     let mut found = Vec::new();
     while found.len() < most && first <= last {
@@ -115,8 +115,8 @@ pub(super) async fn packed(
         };
 
         let room = most - found.len();
-        let stored = |check| content.stored(check, series.monitor_id);
-        let within = content.checks().iter().filter(|check| range.contains(&check.due_us));
+        let stored = |check| content.expand_check(check, series.monitor_id);
+        let within = content.checks().iter().filter(|check| range.contains(&check.due));
         let within = within.filter(|check| outcomes.has(content.outcome(check)));
         match direction {
             Direction::OldestFirst => {
@@ -149,7 +149,7 @@ pub async fn count(
             WHERE s.organisation_id = $1 AND s.monitor_id = $2) AS n";
 
     let (start, end) = (*range.start(), *range.end());
-    let (first, last) = (day_of(start), day_of(end));
+    let (first, last) = (epoch_day(start), epoch_day(end));
     let values = params![organisation_id, monitor_id, start, end, first, last];
     let row = tx.fetch_optional(SQL, values).await?;
     let mut count: i64 = row.map_or(Ok(0), |row| row.get("n"))?;
@@ -158,7 +158,7 @@ pub async fn count(
     for series in series::of_monitor(tx, organisation_id, monitor_id, None).await? {
         for day in [Some(first), (last > first).then_some(last)].into_iter().flatten() {
             let Some(day) = segments::get(tx, series.id, day).await? else { continue };
-            let within = day.checks().iter().filter(|check| range.contains(&check.due_us));
+            let within = day.checks().iter().filter(|check| range.contains(&check.due));
             count += within.count() as i64;
         }
     }

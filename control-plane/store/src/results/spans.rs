@@ -5,7 +5,7 @@ use super::span::{Direction, Selection, packed, selected};
 use crate::params;
 use crate::series::Series;
 use crate::{StoreError, Tx, listed_id, rows_text};
-use hyperverge_control_core::series::{StoredCheck, day_of};
+use hyperverge_control_core::series::{StoredCheck, epoch_day};
 use hyperverge_control_core::time::TimestampMicros;
 use serde_json::json;
 use std::collections::BTreeSet;
@@ -71,7 +71,7 @@ pub(super) fn listed_ranges(ranges: &[SeriesRange<'_>]) -> String {
             "series": series.id, "organisation_id": listed_id(series.organisation_id),
             "monitor_id": listed_id(series.monitor_id),
             "from_us": range.start(), "until_us": range.end(),
-            "first_day": day_of(*range.start()), "last_day": day_of(*range.end()),
+            "first_day": epoch_day(*range.start()), "last_day": epoch_day(*range.end()),
         })
     }))
 }

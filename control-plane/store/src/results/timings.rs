@@ -87,15 +87,15 @@ pub async fn timings_from(
 
 fn result(row: TimingRow) -> NewResult {
     NewResult {
-        due_us: row.0,
+        due: row.0,
         revision: row.1,
         outcome: row.2,
-        ended_us: TimestampMicros::UNIX_EPOCH + row.3,
-        resolve_us: row.4,
-        connect_us: row.5,
-        tls_us: row.6,
-        processing_us: row.7,
-        transfer_us: row.8,
+        ended: TimestampMicros::UNIX_EPOCH + row.3,
+        resolve: row.4,
+        connect: row.5,
+        tls: row.6,
+        processing: row.7,
+        transfer: row.8,
         certificate_expires_s: row.9,
         ..NewResult::default()
     }

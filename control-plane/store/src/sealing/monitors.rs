@@ -83,7 +83,7 @@ fn split(
 
     // Ignore the decrypted form if it uses named secrets, because their values may be in fields
     // that redaction doesn't cover.
-    let whole = whole.filter(|_| secrets::named::monitor_names(&spec).is_empty());
+    let whole = whole.filter(|_| secrets::named::monitor_references(&spec).is_empty());
     let shown = secrets::redact(whole.as_ref().unwrap_or(&spec));
     if shown == spec {
         return Ok(None);

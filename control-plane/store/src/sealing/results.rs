@@ -3,7 +3,7 @@
 use crate::params;
 use crate::{StoreError, Tx};
 use hyperverge_control_core::secrets::redact_cut_message;
-use hyperverge_control_core::series::Day;
+use hyperverge_control_core::series::DaySegment;
 use hyperverge_protocol::redaction::redact_sample;
 
 /// A function that returns a redacted message, or `None` if the message contains no secrets.
@@ -57,8 +57,8 @@ impl RedactedSeries {
         }
 
         for row in tx.fetch_all(DAYS, params![series]).await? {
-            let Ok(mut content) = Day::unpack(&row.get::<Vec<u8>>("body")?) else { continue };
-            if content.change_texts(redact, redact_sample) {
+            let Ok(mut content) = DaySegment::unpack(&row.get::<Vec<u8>>("body")?) else { continue };
+            if content.rewrite_text_fields(redact, redact_sample) {
                 found.days.push((row.get("day")?, content.pack()));
             }
         }

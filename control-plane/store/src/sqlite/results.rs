@@ -58,19 +58,19 @@ fn bind(checks: &[NewCheck<'_>]) -> Result<SqliteArguments, sqlx::error::BoxDynE
     for check in checks {
         let row = check.row;
         a.add(check.series)?;
-        a.add(row.due_us.as_micros())?;
+        a.add(row.due.as_micros())?;
         a.add(row.revision)?;
         a.add(check.burst_index)?;
         a.add(row.slot)?;
         a.add(check.agent)?;
         a.add(row.outcome)?;
-        a.add((row.started_us - row.due_us).as_micros())?;
-        a.add((row.ended_us - row.started_us).as_micros())?;
-        a.add(row.resolve_us.map(Micros::as_micros))?;
-        a.add(row.connect_us.map(Micros::as_micros))?;
-        a.add(row.tls_us.map(Micros::as_micros))?;
-        a.add(row.processing_us.map(Micros::as_micros))?;
-        a.add(row.transfer_us.map(Micros::as_micros))?;
+        a.add((row.started - row.due).as_micros())?;
+        a.add((row.ended - row.started).as_micros())?;
+        a.add(row.resolve.map(Micros::as_micros))?;
+        a.add(row.connect.map(Micros::as_micros))?;
+        a.add(row.tls.map(Micros::as_micros))?;
+        a.add(row.processing.map(Micros::as_micros))?;
+        a.add(row.transfer.map(Micros::as_micros))?;
         a.add(row.address.clone())?;
         a.add(row.status)?;
         a.add(row.body_bytes)?;

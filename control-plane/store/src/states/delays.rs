@@ -2,10 +2,10 @@
 
 use crate::params;
 use crate::{StoreError, Tx, presence};
-use hyperverge_control_core::evaluation::ARRIVING_MS;
+use hyperverge_control_core::evaluation::BACKLOG_IDLE_TIMEOUT;
 use hyperverge_control_core::ids::{MonitorId, OrganisationId};
 use hyperverge_control_core::liveness::listening_since;
-use hyperverge_control_core::record::LATE_AFTER_MS;
+use hyperverge_control_core::record::LATE_RESULT_THRESHOLD;
 use hyperverge_control_core::time::Timestamp;
 use hyperverge_protocol::wire::Lane;
 use std::collections::BTreeMap;
@@ -21,7 +21,7 @@ pub async fn is_catching_up(tx: &mut Tx, now: Timestamp) -> Result<bool, StoreEr
             WHERE b.organisation_id = g.organisation_id AND b.agent_id = g.id AND b.lane = $2
             ORDER BY b.number DESC LIMIT 1) LIMIT 1";
     let lane = i64::from(i32::from(Lane::Backlog));
-    Ok(tx.fetch_optional(SQL, params![now - ARRIVING_MS, lane]).await?.is_some())
+    Ok(tx.fetch_optional(SQL, params![now - BACKLOG_IDLE_TIMEOUT, lane]).await?.is_some())
 }
 
 /// Returns the time until which each monitor's results count as delayed rather than missing.
@@ -57,7 +57,7 @@ pub async fn delayed_until(
             AND a.monitor_id ", uuids "$4", " GROUP BY a.monitor_id");
 
     let lane = i64::from(i32::from(Lane::Backlog));
-    let values = params![organisation_id, lane, LATE_AFTER_MS, monitor_ids];
+    let values = params![organisation_id, lane, LATE_RESULT_THRESHOLD, monitor_ids];
     for row in &tx.fetch_all(sql, values).await? {
         let at = row.get::<Timestamp>("at")?.min(now);
         let until = found.entry(row.get("monitor_id")?).or_insert(at);

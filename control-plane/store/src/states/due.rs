@@ -2,9 +2,9 @@
 
 use crate::params;
 use crate::{StoreError, Tx};
-use hyperverge_control_core::evaluation::LONGEST_UNCHANGED_MS;
+use hyperverge_control_core::evaluation::MAX_EVALUATION_INTERVAL;
 use hyperverge_control_core::ids::{MonitorId, OrganisationId, RegionId};
-use hyperverge_control_core::record::LATE_AFTER_MS;
+use hyperverge_control_core::record::LATE_RESULT_THRESHOLD;
 use hyperverge_control_core::time::Timestamp;
 use hyperverge_protocol::wire::Lane;
 use std::ops::RangeInclusive;
@@ -34,7 +34,7 @@ pub async fn unsteady(
                     WHERE r.organisation_id = $1 AND r.monitor_id = m.monitor_id AND r.region_id = $2))
             AND m.monitor_id ", uuids "$3", " ORDER BY m.monitor_id");
     let lane = i64::from(i32::from(Lane::Backlog));
-    let values = params![organisation_id, region_id, monitor_ids, now - LATE_AFTER_MS, lane];
+    let values = params![organisation_id, region_id, monitor_ids, now - LATE_RESULT_THRESHOLD, lane];
     tx.fetch_as(sql, values, |row| row.get("monitor_id")).await
 }
 
@@ -95,7 +95,7 @@ pub async fn due_for_evaluation(
     let (since, until) = fresh.into_inner();
     let now = tx.now().await?;
     let values =
-        params![organisation_id, since, until, after, limit, now, now + LONGEST_UNCHANGED_MS, last];
+        params![organisation_id, since, until, after, limit, now, now + MAX_EVALUATION_INTERVAL, last];
     let rows = tx.fetch_all(SQL, values).await?;
     rows.iter().map(|row| row.get("monitor_id")).collect()
 }

@@ -4,7 +4,7 @@ use super::{Place, ROWS, put_rows, read_row};
 use crate::params;
 use crate::{Row, StoreError, Tx, listed_id, rows_text};
 use hyperverge_control_core::correlation::StateRow;
-use hyperverge_control_core::evaluation::LastingOutage;
+use hyperverge_control_core::evaluation::OngoingOutage;
 use hyperverge_control_core::failure_rate::RecentChecks;
 use hyperverge_control_core::ids::{MonitorId, OrganisationId, RegionId};
 use hyperverge_control_core::time::Timestamp;
@@ -25,8 +25,8 @@ pub async fn repeat_rows(
 
     let (mut repeated, mut others) = (Vec::new(), Vec::new());
     for (place, before, after) in rows {
-        let StateRow { failures, newest_slot, newest_at, observed_at, .. } = after;
-        if after != (StateRow { failures, newest_slot, newest_at, observed_at, ..before }) {
+        let StateRow { failures, latest_slot: newest_slot, latest_check_at: newest_at, observed_at, .. } = after;
+        if after != (StateRow { failures, latest_slot: newest_slot, latest_check_at: newest_at, observed_at, ..before }) {
             others.push((place, after));
             continue;
         }
@@ -44,7 +44,7 @@ pub async fn repeat_rows(
 
 /// Reads the ongoing outage from a `monitor_states` row, if the monitor is down and its
 /// `unchanged_until` is after `now`.
-pub(super) fn read(row: &Row, now: Timestamp) -> Result<Option<LastingOutage>, StoreError> {
+pub(super) fn read(row: &Row, now: Timestamp) -> Result<Option<OngoingOutage>, StoreError> {
     let until = row.get("unchanged_until")?;
     if until <= now || row.get::<String>("verdict")? != "down" {
         return Ok(None);
@@ -53,7 +53,7 @@ pub(super) fn read(row: &Row, now: Timestamp) -> Result<Option<LastingOutage>, S
         Some(_) => row.json("recent_checks")?,
         None => RecentChecks::default(),
     };
-    Ok(Some(LastingOutage { until, recent }))
+    Ok(Some(OngoingOutage { until, recent_checks: recent }))
 }
 
 /// Returns the given monitors' states in one region, keyed by monitor ID.

@@ -22,7 +22,7 @@ use hyperverge_control_core::ids::{MonitorId, RegionId};
 pub use behind::{Behind, lag, show, shown_verdicts};
 pub use delays::{delayed_until, is_catching_up};
 pub use due::{due_for_evaluation, has_more_streaks_than, nth_after, unsteady};
-pub use hyperverge_control_core::evaluation::{MonitorState, WatchedMonitor};
+pub use hyperverge_control_core::evaluation::{MonitorState, MonitorWithRegions};
 pub use lasting::{failing_in, repeat_rows, rows_in};
 pub use new_verdicts::{set_verdict, set_verdicts, unwatch};
 pub(crate) use overview::phases;

@@ -1,10 +1,10 @@
 //! Loads monitor verdicts and per-region states for display.
 
-use super::{WatchedMonitor, shown_verdicts, watched};
+use super::{MonitorWithRegions, shown_verdicts, watched};
 use crate::params;
 use crate::{Row, StoreError, Tx};
 use hyperverge_control_core::correlation::{
-    NoVote, RegionState, RegionView, Scope, Thresholds, Verdict, view,
+    VoteExclusion, RegionState, RegionView, Scope, Thresholds, Verdict, view,
 };
 use hyperverge_control_core::ids::{MonitorId, OrganisationId, RegionId};
 use hyperverge_control_core::time::{Micros, Timestamp, TimestampMicros};
@@ -42,7 +42,7 @@ pub struct RegionItem {
     pub message: Option<String>,
     /// The details behind `message`, if the agent sent any.
     pub failure: Option<Box<FailureDetails>>,
-    pub no_vote: Option<NoVote>,
+    pub no_vote: Option<VoteExclusion>,
     /// Timing breakdown of the latest check.
     pub phases: Option<Phases>,
     /// The wire-encoded `Details` of the latest check.
@@ -87,18 +87,18 @@ pub async fn overview(
     Ok(seen.collect())
 }
 
-fn items(monitor: &WatchedMonitor, newest: &mut NewestResults, now: Timestamp) -> Vec<RegionItem> {
-    let is_checked = monitor.seats.iter().any(|seat| seat.held.is_some());
-    let stale_after_ms = Thresholds::of(&monitor.spec).stale_after_ms;
+fn items(monitor: &MonitorWithRegions, newest: &mut NewestResults, now: Timestamp) -> Vec<RegionItem> {
+    let is_checked = monitor.regions.iter().any(|seat| seat.assignment.is_some());
+    let stale_after_ms = Thresholds::from_spec(&monitor.spec).stale_after;
 
     monitor
-        .seats
+        .regions
         .iter()
         .map(|seat| {
             let RegionView { region, region_id, state, since, reason, message, failure } =
                 view(seat, stale_after_ms, now);
             let last = region_id.and_then(|id| {
-                newest.remove(&(monitor.monitor_id, id, seat.held.as_ref()?.revision))
+                newest.remove(&(monitor.monitor_id, id, seat.assignment.as_ref()?.revision))
             });
             RegionItem {
                 region,
@@ -109,7 +109,7 @@ fn items(monitor: &WatchedMonitor, newest: &mut NewestResults, now: Timestamp) -
                 message,
                 failure, // Having no assignments is normal for a new or paused monitor, so only report
                 // revocations in that case.
-                no_vote: seat.no_vote.filter(|why| is_checked || *why == NoVote::Revoked),
+                no_vote: seat.vote_exclusion.filter(|why| is_checked || *why == VoteExclusion::Revoked),
                 phases: last.as_ref().map(|last| last.phases),
                 details: last.and_then(|last| last.details),
             }

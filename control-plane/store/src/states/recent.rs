@@ -63,7 +63,7 @@ pub async fn set_outlooks(
             rows.push(json!({
                 "id": listed_id(*monitor_id),
                 "recent": remembered.map(|it| json_text("recent", it)).transpose()?,
-                "watched": recent.as_ref().map(|it| i64::from(it.is_watched())),
+                "watched": recent.as_ref().map(|it| i64::from(it.is_tracking())),
                 "until_at": unchanged_until,
             }));
         }

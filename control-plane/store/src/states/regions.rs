@@ -3,12 +3,12 @@
 use super::rows;
 use crate::params;
 use crate::{StoreError, Tx, assignments, comparisons, gather, gathered, heartbeats, votes};
-use hyperverge_control_core::assignment::{Slots, seat_names};
+use hyperverge_control_core::assignment::{Slots, voting_region_names};
 use hyperverge_control_core::correlation::{
-    Ability, MonitorRegion, RegionAssignment, StateRow, without_vote,
+    VoteEligibility, MonitorRegion, RegionAssignment, StateRow, vote_exclusions,
 };
-use hyperverge_control_core::evaluation::WatchedMonitor;
-use hyperverge_control_core::heartbeat::{Reported, seat, standing};
+use hyperverge_control_core::evaluation::MonitorWithRegions;
+use hyperverge_control_core::heartbeat::{PingHistory, job_region, job_status};
 use hyperverge_control_core::ids::{MonitorId, OrganisationId, RegionId};
 use hyperverge_control_core::time::{TimeDelta, Timestamp};
 use hyperverge_logging::error;
@@ -28,7 +28,7 @@ pub async fn watched(
     tx: &mut Tx,
     organisation_id: OrganisationId,
     monitor_ids: &[MonitorId],
-) -> Result<Vec<WatchedMonitor>, StoreError> {
+) -> Result<Vec<MonitorWithRegions>, StoreError> {
     let regions = assignments::regions(tx, organisation_id).await?;
     let (mut held, proven) = holders(tx, organisation_id, monitor_ids).await?;
     let mut states: BTreeMap<(MonitorId, RegionId), StateRow> =
@@ -51,13 +51,13 @@ pub async fn watched(
         let revised_at = revised.remove(&monitor_id);
         if let Some(seat) = jobs.get(&monitor_id) {
             let seats = vec![seat.clone()];
-            found.push(WatchedMonitor {
+            found.push(MonitorWithRegions {
                 monitor_id,
                 revision,
                 revised_at,
                 spec: Arc::new(spec),
-                seats,
-                recent: Default::default(),
+                regions: seats,
+                recent_checks: Default::default(),
             });
             continue;
         }
@@ -65,7 +65,7 @@ pub async fn watched(
         let difference = differences.get(&monitor_id);
         let named = spec.regions.iter().map(String::as_str);
         let known = regions.iter().filter(|it| !it.is_private).map(|it| it.name.as_str());
-        let seats = seat_names(named, known)
+        let seats = voting_region_names(named, known)
             .into_iter()
             .map(|name| {
                 let region = regions.iter().find(|region| region.name == name);
@@ -74,29 +74,29 @@ pub async fn watched(
                     region_id: region.map(|region| region.id),
                     // Ignore an assignment for an older revision, which remains until the planner
                     // assigns the current revision.
-                    held: place
+                    assignment: place
                         .and_then(|place| held.remove(&place))
                         .filter(|held| held.revision == revision),
                     row: place.and_then(|place| states.remove(&place)),
-                    differs: difference.and_then(|it| it.of(revision, &name)),
-                    no_vote: None,
-                    rate: None,
+                    mismatch: difference.and_then(|it| it.for_region(revision, &name)),
+                    vote_exclusion: None,
+                    failure_rate: None,
                     region: name,
                 }
             })
             .collect();
 
-        found.push(WatchedMonitor {
+        found.push(MonitorWithRegions {
             monitor_id,
             revision,
             revised_at,
             spec: Arc::new(spec),
-            seats,
-            recent: recent.remove(&monitor_id).unwrap_or_default(),
+            regions: seats,
+            recent_checks: recent.remove(&monitor_id).unwrap_or_default(),
         });
     }
 
-    found.iter_mut().for_each(|monitor| monitor.recent.apply(&mut monitor.seats));
+    found.iter_mut().for_each(|monitor| monitor.recent_checks.apply_to(&mut monitor.regions));
     decide_votes(tx, organisation_id, &mut found, &proven).await?;
     Ok(found)
 }
@@ -108,19 +108,19 @@ pub async fn watched(
 async fn decide_votes(
     tx: &mut Tx,
     organisation_id: OrganisationId,
-    monitors: &mut [WatchedMonitor],
+    monitors: &mut [MonitorWithRegions],
     proven: &BTreeSet<Place>,
 ) -> Result<(), StoreError> {
     let revoked = votes::revoked_regions(tx, organisation_id).await?;
-    let is_in_doubt = |monitor: &&mut WatchedMonitor| {
+    let is_in_doubt = |monitor: &&mut MonitorWithRegions| {
         let votes =
             |id: RegionId| proven.contains(&(monitor.monitor_id, id)) && !revoked.contains(&id);
         let all_vote =
-            monitor.seats.iter().all(|it| it.held.is_some() && it.region_id.is_some_and(votes));
+            monitor.regions.iter().all(|it| it.assignment.is_some() && it.region_id.is_some_and(votes));
         monitor.spec.kind != Kind::Heartbeat && !all_vote
     };
 
-    let in_doubt: Vec<&mut WatchedMonitor> = monitors.iter_mut().filter(is_in_doubt).collect();
+    let in_doubt: Vec<&mut MonitorWithRegions> = monitors.iter_mut().filter(is_in_doubt).collect();
     let ids = in_doubt.iter().map(|monitor| monitor.monitor_id).collect();
     let abilities = votes::abilities(tx, organisation_id, ids).await?;
 
@@ -128,10 +128,10 @@ async fn decide_votes(
         let ability = |seat: &MonitorRegion| {
             let known = seat.region_id.and_then(|id| abilities.get(&(monitor.monitor_id, id)));
             let is_revoked = seat.region_id.is_some_and(|id| revoked.contains(&id));
-            Ability { is_revoked, ..known.copied().unwrap_or_default() }
+            VoteEligibility { is_revoked, ..known.copied().unwrap_or_default() }
         };
-        let decided = without_vote(&monitor.seats.iter().map(ability).collect::<Vec<_>>());
-        monitor.seats.iter_mut().zip(decided).for_each(|(seat, no_vote)| seat.no_vote = no_vote);
+        let decided = vote_exclusions(&monitor.regions.iter().map(ability).collect::<Vec<_>>());
+        monitor.regions.iter_mut().zip(decided).for_each(|(seat, no_vote)| seat.vote_exclusion = no_vote);
     }
     Ok(())
 }
@@ -149,11 +149,11 @@ async fn seats_of_jobs(
     let now = tx.now().await?;
     let ids = jobs.iter().map(|(id, ..)| *id).collect();
     let reported = heartbeats::reported(tx, organisation_id, ids).await?;
-    let unknown = Reported { watched_since: now, ..Reported::default() };
+    let unknown = PingHistory { watched_since: now, ..PingHistory::default() };
 
     let seat = |(id, revision, spec): &(MonitorId, i64, MonitorSpec)| {
-        let standing = standing(spec, reported.get(id).unwrap_or(&unknown), now);
-        (*id, seat(*revision, standing, now))
+        let standing = job_status(spec, reported.get(id).unwrap_or(&unknown), now);
+        (*id, job_region(*revision, standing, now))
     };
     Ok(jobs.into_iter().map(seat).collect())
 }
@@ -226,7 +226,7 @@ async fn holders(
                 revision,
                 first_slot,
                 slots,
-                predecessor_through,
+                predecessor_complete_through: predecessor_through,
                 complete_through,
                 distrusted,
             },

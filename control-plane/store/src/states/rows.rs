@@ -2,7 +2,7 @@
 
 use super::{Place, ROWS, failure};
 use crate::{Row, StoreError, Tx, listed_id, params, rows_text};
-use hyperverge_control_core::correlation::{ConfirmationMarks, StateRow};
+use hyperverge_control_core::correlation::{ConfirmationDedup, StateRow};
 use hyperverge_control_core::ids::{ConfirmationId, MonitorId, OrganisationId, RegionId};
 use hyperverge_control_core::time::Timestamp;
 use serde_json::json;
@@ -70,13 +70,13 @@ pub async fn put_rows(
                 "since": row.since.unwrap_or(Timestamp::UNIX_EPOCH),
                 "failures": row.failures,
                 "successes": row.successes,
-                "streak_began": row.streak_began,
-                "newest_slot": row.newest_slot,
-                "newest_at": row.newest_at,
-                "broken_at": row.broken_at,
+                "streak_began": row.streak_started_at,
+                "newest_slot": row.latest_slot,
+                "newest_at": row.latest_check_at,
+                "broken_at": row.streak_broken_at,
                 "burst_id": row.confirmation.map(|marks| listed_id(marks.id)),
-                "burst_index": row.confirmation.map(|marks| marks.index),
-                "burst_below": row.confirmation.map(|marks| marks.below.cast_signed()),
+                "burst_index": row.confirmation.map(|marks| marks.highest_index),
+                "burst_below": row.confirmation.map(|marks| marks.bitmap.cast_signed()),
                 "observed_at": row.observed_at,
                 "reason": &row.reason,
                 "message": &row.message,
@@ -133,14 +133,14 @@ pub async fn delete_rows(
     tx.execute(sql, params![organisation_id, monitor_ids]).await
 }
 
-fn read_marks(row: &Row) -> Result<Option<ConfirmationMarks>, StoreError> {
+fn read_marks(row: &Row) -> Result<Option<ConfirmationDedup>, StoreError> {
     let id: Option<ConfirmationId> = row.get("burst_id")?;
     let index: Option<i64> = row.get("burst_index")?;
     let below: Option<i64> = row.get("burst_below")?;
-    Ok(id.map(|id| ConfirmationMarks {
+    Ok(id.map(|id| ConfirmationDedup {
         id,
-        index: index.and_then(|index| u32::try_from(index).ok()).unwrap_or(0),
-        below: below.unwrap_or(0).cast_unsigned(),
+        highest_index: index.and_then(|index| u32::try_from(index).ok()).unwrap_or(0),
+        bitmap: below.unwrap_or(0).cast_unsigned(),
     }))
 }
 
@@ -158,10 +158,10 @@ pub(crate) fn read_row(row: &Row) -> Result<StateRow, StoreError> {
         since: (since > Timestamp::UNIX_EPOCH).then_some(since),
         failures: count("failures")?,
         successes: count("successes")?,
-        streak_began: row.get("streak_began")?,
-        newest_slot: row.get("newest_slot")?,
-        newest_at: row.get("newest_at")?,
-        broken_at: row.get("broken_at")?,
+        streak_started_at: row.get("streak_began")?,
+        latest_slot: row.get("newest_slot")?,
+        latest_check_at: row.get("newest_at")?,
+        streak_broken_at: row.get("broken_at")?,
         confirmation: read_marks(row)?,
         observed_at: row.get("observed_at")?,
         reason: row.get("reason")?,

@@ -2,7 +2,7 @@
 
 use super::{MonitorState, lasting};
 use crate::{Dialect, Row, StoreError, Tx, from_row, params};
-use hyperverge_control_core::evaluation::LastingOutage;
+use hyperverge_control_core::evaluation::OngoingOutage;
 use hyperverge_control_core::ids::{MonitorId, OrganisationId};
 use hyperverge_control_core::time::Timestamp;
 use std::collections::BTreeMap;
@@ -54,7 +54,7 @@ pub async fn lock_with_outages(
     organisation_id: OrganisationId,
     monitor_ids: Vec<MonitorId>,
     now: Timestamp,
-) -> Result<Vec<(MonitorState, Option<LastingOutage>)>, StoreError> {
+) -> Result<Vec<(MonitorState, Option<OngoingOutage>)>, StoreError> {
     let plain = crate::among!(tx, "SELECT * FROM monitor_states
         WHERE organisation_id = $1 AND monitor_id ", uuids "$2", " ORDER BY monitor_id");
     let locking = crate::among!(tx, "SELECT * FROM monitor_states

@@ -38,7 +38,7 @@ pub async fn of_page(tx: &mut Tx, page: PageKey) -> Result<Vec<Occurrence>, Stor
         WHERE organisation_id = $1 AND page_id = $2 ORDER BY starts_at, ends_at";
     let read = |row: &Row| {
         let time = row.get("starts_at")?..row.get("ends_at")?;
-        Ok(Occurrence { time, title: row.get("title")?, parts: row.json("parts")? })
+        Ok(Occurrence { time, title: row.get("title")?, components: row.json("parts")? })
     };
     tx.fetch_all(SQL, params![page.organisation_id, page.page_id]).await?.iter().map(read).collect()
 }
@@ -55,7 +55,7 @@ pub async fn add(
             title, parts, post_id)
         VALUES ($1, $2, $3, $4, $5, $6, $7)";
     let mut values = key(page, &one.time);
-    values.extend(params![&one.title, json_text("parts", &one.parts)?, post]);
+    values.extend(params![&one.title, json_text("parts", &one.components)?, post]);
     tx.execute(SQL, values).await.map(drop)
 }
 
@@ -69,7 +69,7 @@ pub async fn revise(
         WHERE organisation_id = $1 AND page_id = $2 AND starts_at = $3 AND ends_at = $4
         RETURNING post_id";
     let mut values = key(page, &one.time);
-    values.extend(params![&one.title, json_text("parts", &one.parts)?]);
+    values.extend(params![&one.title, json_text("parts", &one.components)?]);
     tx.fetch_optional(SQL, values).await?.map(|row| row.get("post_id")).transpose()
 }
 

@@ -12,7 +12,7 @@ use crate::limits::{TRACE_QUEUE_MS, TRACE_SHARED_MS};
 use crate::{from_row, params};
 use hyperverge_control_core::ids::{IncidentId, OrganisationId, TraceId};
 use hyperverge_control_core::time::Timestamp;
-use hyperverge_control_core::trace::{Path, PathEnd};
+use hyperverge_control_core::trace::{NetworkPath, TraceOutcome};
 use hyperverge_protocol::wire::TraceAnswer;
 use prost::Message;
 use std::collections::BTreeMap;
@@ -26,7 +26,7 @@ pub struct Trace {
     pub address: Option<String>,
     pub asked_at: Timestamp,
     pub answered_at: Option<Timestamp>,
-    pub path: Path,
+    pub path: NetworkPath,
 }
 
 impl Trace {
@@ -40,7 +40,7 @@ impl Trace {
             address: source.address.clone(),
             asked_at: now,
             answered_at: source.obstacle().map(|_| now),
-            path: source.obstacle().map_or_else(Path::pending, Path::not_traced),
+            path: source.obstacle().map_or_else(NetworkPath::pending, NetworkPath::not_traced),
         }
     }
 }
@@ -148,16 +148,16 @@ pub async fn recent(
 
 /// Returns `true` if none of the traces are pending.
 pub fn have_ended(traces: &[Trace]) -> bool {
-    traces.iter().all(|trace| trace.path.end != PathEnd::Pending)
+    traces.iter().all(|trace| trace.path.outcome != TraceOutcome::Pending)
 }
 
 fn read(row: &Row, now: Timestamp) -> Result<Trace, StoreError> {
     let is_signed = row.get::<Option<Vec<u8>>>("envelope")?.is_some();
     let path = match row.get::<Option<Vec<u8>>>("answer")? {
-        Some(bytes) => Path::from_wire(&TraceAnswer::decode(bytes.as_slice()).unwrap_or_default()),
-        None if row.get::<Timestamp>("expires_at")? > now => Path::pending(),
-        None if is_signed => Path::not_traced("the agent did not answer in time"),
-        None => Path::not_traced("its turn did not come in time"),
+        Some(bytes) => NetworkPath::from_wire(&TraceAnswer::decode(bytes.as_slice()).unwrap_or_default()),
+        None if row.get::<Timestamp>("expires_at")? > now => NetworkPath::pending(),
+        None if is_signed => NetworkPath::not_traced("the agent did not answer in time"),
+        None => NetworkPath::not_traced("its turn did not come in time"),
     };
     Ok(from_row!(row => Trace {
         get: id, agent_id, region, address, asked_at, answered_at;

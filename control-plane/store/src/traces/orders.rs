@@ -6,7 +6,7 @@ use crate::{StoreError, Tx};
 use crate::{from_row, params};
 use hyperverge_control_core::ids::{OrganisationId, TraceId};
 use hyperverge_control_core::time::Timestamp;
-use hyperverge_control_core::trace::Path;
+use hyperverge_control_core::trace::NetworkPath;
 use prost::Message;
 
 /// A traceroute order that has not been signed yet.
@@ -70,7 +70,7 @@ pub async fn answer(
     organisation_id: OrganisationId,
     agent_id: &str,
     id: TraceId,
-    path: &Path,
+    path: &NetworkPath,
 ) -> Result<(), StoreError> {
     const SQL: &str = "UPDATE traces SET answer = $4, answered_at = $5, envelope = NULL
         WHERE organisation_id = $1 AND id = $2 AND agent_id = $3 AND envelope IS NOT NULL";

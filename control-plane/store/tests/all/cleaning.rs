@@ -5,9 +5,9 @@ use crate::fleet::{SmallFleet, small_fleet};
 use crate::keys::keys;
 use hyperverge_control_base::clock;
 use hyperverge_control_base::keys::Keys;
-use hyperverge_control_core::history::Through;
+use hyperverge_control_core::history::BatchWatermark;
 use hyperverge_control_core::ids::MonitorId;
-use hyperverge_control_core::series::{Day, StoredCheck};
+use hyperverge_control_core::series::{DaySegment, StoredCheck};
 use hyperverge_control_store::results::{self, NewResult, Origin};
 use hyperverge_control_store::segments::{self, PackedDay};
 use hyperverge_control_store::{
@@ -93,11 +93,11 @@ async fn plant(tx: &mut Tx, keys: &Keys, fleet: &SmallFleet, id: MonitorId, mess
     let sample = Some(br#"{"token":"pl4nted"}"#.to_vec());
     let row =
         NewResult { monitor_id: id, message: Some(message.into()), sample, ..NewResult::default() };
-    let mut day = Day::default();
+    let mut day = DaySegment::default();
     day.add([StoredCheck {
         agent_id: agent_id.clone(),
         received_at: at(1),
-        through: Through::Unsaid,
+        complete_through: BatchWatermark::Absent,
         row: row.clone(),
     }]);
     let series = series::find_or_add(tx, organisation_id, id, region_id).await.unwrap();
@@ -120,7 +120,7 @@ async fn texts(tx: &mut Tx, series: i64) -> (usize, usize) {
     let rows = tx.fetch_all(TEXTS, params![]).await.unwrap();
     let mut texts: Vec<String> = rows.iter().map(|row| row.get("text").unwrap()).collect();
     let day = segments::get(tx, series, 0).await.unwrap().unwrap();
-    texts.extend(day.stored(&day.checks()[0], MonitorId::nil()).row.message);
+    texts.extend(day.expand_check(&day.checks()[0], MonitorId::nil()).row.message);
     (texts.len(), texts.iter().filter(|text| text.contains("pl4nted")).count())
 }
 
@@ -177,7 +177,7 @@ async fn steps_in_the_background_remove_what_targets_answered() {
         let day = segments::get(&mut tx, series, 0).await.unwrap().unwrap();
         let row = tx.fetch_optional("SELECT sample FROM checks", params![]).await.unwrap().unwrap();
         for sample in
-            [day.stored(&day.checks()[0], MonitorId::nil()).row.sample, row.get("sample").unwrap()]
+            [day.expand_check(&day.checks()[0], MonitorId::nil()).row.sample, row.get("sample").unwrap()]
         {
             assert_eq!(sample.unwrap(), br#"{"token":"***"}"#);
         }

@@ -4,7 +4,7 @@ use crate::at;
 use hyperverge_control_base::clock;
 use hyperverge_control_core::ids::{ChannelId, DeliveryId, IncidentId, OrganisationId};
 use hyperverge_control_core::notification::{
-    AfterAttempt, ChannelConfig, DeliveryState, Next, Notice, NoticeKind, NoticeSubject,
+    DeliveryUpdate, ChannelConfig, DeliveryState, NextStep, Notice, NoticeKind, NoticeSubject,
     WebhookConfig,
 };
 use hyperverge_control_core::time::{TimeDelta, Timestamp};
@@ -39,22 +39,22 @@ fn notice(incident: IncidentId, event_number: i64, kind: NoticeKind) -> Notice {
         summary: "checkout-api is down".into(),
         cause: None,
         regions: Vec::new(),
-        started_at_ms: at(1),
-        opened_at_ms: at(2),
-        resolved_at_ms: None,
-        recovered_at_ms: None,
+        started_at: at(1),
+        opened_at: at(2),
+        resolved_at: None,
+        recovered_at: None,
         end: None,
         title: None,
         runbook: None,
         labels: [].into(),
         affected: None,
-        collected: None,
+        digest: None,
         opening_included: false,
         group: None,
         incident_url: "https://hv.example.com/".into(),
         follow_up: None,
         is_partial: false,
-        is_raised: false,
+        severity_increased: false,
         is_low_priority: false,
         output: None,
     }
@@ -80,18 +80,18 @@ fn channel(organisation_id: OrganisationId, name: &str) -> Channel {
     }
 }
 
-fn failed(next: Next) -> AfterAttempt {
-    AfterAttempt {
+fn failed(next: NextStep) -> DeliveryUpdate {
+    DeliveryUpdate {
         next,
         outcome_unknown: false,
         error: Some("answered 500".into()),
         disable_channel: false,
-        quiet: None,
+        channel_pause: None,
     }
 }
 
-fn delivered() -> AfterAttempt {
-    AfterAttempt { error: None, ..failed(Next::Delivered) }
+fn delivered() -> DeliveryUpdate {
+    DeliveryUpdate { error: None, ..failed(NextStep::Delivered) }
 }
 
 impl Outbox {
@@ -149,7 +149,7 @@ impl Outbox {
         claimed.pop()
     }
 
-    async fn finish(&self, claimed: &Claimed, after: &AfterAttempt, now: Timestamp) -> bool {
+    async fn finish(&self, claimed: &Claimed, after: &DeliveryUpdate, now: Timestamp) -> bool {
         let mut tx = self.store.begin().await.unwrap();
         let done = deliveries::finish(&mut tx, claimed, after, now).await.unwrap();
         tx.commit().await.unwrap();
@@ -205,7 +205,7 @@ async fn one_lane_goes_in_order_and_others_beside_it() {
 
         let again = outbox.claim(at(200) + LEASE_MS, 10).await;
         let first = again.iter().find(|claimed| claimed.delivery.id == opened).unwrap();
-        outbox.finish(first, &failed(Next::Dead), at(70_000)).await;
+        outbox.finish(first, &failed(NextStep::DeadLetter), at(70_000)).await;
         let next: Vec<DeliveryId> =
             outbox.claim(at(70_000), 10).await.iter().map(|claimed| claimed.delivery.id).collect();
         assert_eq!(next, [widened], "a dead letter blocks nothing");
@@ -220,7 +220,7 @@ async fn failed_opening_is_included_in_resolution() {
         let incident = clock::new_id();
         let opened = outbox.put(incident, 1, NoticeKind::Opened, at(100)).await;
         let first = outbox.one(at(100)).await.unwrap();
-        outbox.finish(&first, &failed(Next::RetryAt(at(900_000))), at(200)).await;
+        outbox.finish(&first, &failed(NextStep::RetryAt(at(900_000))), at(200)).await;
         assert!(!outbox.get(opened).await.outcome_unknown);
         let resolved = outbox.put(incident, 2, NoticeKind::Resolved, at(300)).await;
 
@@ -240,7 +240,7 @@ async fn an_opening_that_may_have_arrived_is_sent_again_before_the_end() {
         let incident = clock::new_id();
         let opened = outbox.put(incident, 1, NoticeKind::Opened, at(100)).await;
         let first = outbox.one(at(100)).await.unwrap();
-        let unknown = AfterAttempt { outcome_unknown: true, ..failed(Next::RetryAt(at(5_000))) };
+        let unknown = DeliveryUpdate { outcome_unknown: true, ..failed(NextStep::RetryAt(at(5_000))) };
         outbox.finish(&first, &unknown, at(200)).await;
         let resolved = outbox.put(incident, 2, NoticeKind::Resolved, at(300)).await;
 
@@ -282,7 +282,7 @@ async fn a_dead_letter_is_replayed_from_the_start_or_discarded_and_neither_twice
         let organisation = outbox.organisation;
         let id = outbox.put(clock::new_id(), 1, NoticeKind::Opened, at(100)).await;
         let claimed = outbox.one(at(100)).await.unwrap();
-        outbox.finish(&claimed, &failed(Next::Dead), at(200)).await;
+        outbox.finish(&claimed, &failed(NextStep::DeadLetter), at(200)).await;
 
         let mut tx = outbox.store.begin().await.unwrap();
         let listed = deliveries::dead_letters(&mut tx, organisation, None, 10).await.unwrap();
@@ -299,7 +299,7 @@ async fn a_dead_letter_is_replayed_from_the_start_or_discarded_and_neither_twice
 
         let again = outbox.one(at(300)).await.unwrap();
         assert_eq!((again.delivery.attempts, again.delivery.replayed_at), (1, Some(at(300))));
-        outbox.finish(&again, &failed(Next::Dead), at(400)).await;
+        outbox.finish(&again, &failed(NextStep::DeadLetter), at(400)).await;
         let mut tx = outbox.store.begin().await.unwrap();
         assert!(deliveries::discard(&mut tx, organisation, id, at(500)).await.unwrap());
         tx.commit().await.unwrap();
@@ -325,7 +325,7 @@ async fn resent_letters_keep_their_order() {
             let claimed = outbox.one(at(200)).await.unwrap();
             assert_eq!(claimed.delivery.id, id);
             assert!(outbox.one(at(200)).await.is_none());
-            outbox.finish(&claimed, &failed(Next::Dead), at(200)).await;
+            outbox.finish(&claimed, &failed(NextStep::DeadLetter), at(200)).await;
         }
     })
     .await;

@@ -7,7 +7,7 @@ use hyperverge_control_base::clock::new_id;
 use hyperverge_control_core::correlation::{RegionState, Scope, StateRow, Verdict};
 use hyperverge_control_core::ids::MonitorId;
 use hyperverge_control_core::incident::{Announcement, Finding};
-use hyperverge_control_core::incident::{Ending, IncidentState};
+use hyperverge_control_core::incident::{ClosureReason, IncidentState};
 use hyperverge_control_core::notification::NoticeKind;
 use hyperverge_control_core::paging::{SettledIntent, Settlement};
 use hyperverge_control_core::subject::SubjectKind;
@@ -33,10 +33,10 @@ async fn fail(
         since: Some(since),
         failures: 2,
         successes: 0,
-        streak_began: Some(since),
-        newest_slot: 50,
-        newest_at: None,
-        broken_at: None,
+        streak_started_at: Some(since),
+        latest_slot: 50,
+        latest_check_at: None,
+        streak_broken_at: None,
         confirmation: None,
         observed_at: Some(at(50_000)),
         reason: Some("connect_refused".into()),
@@ -115,7 +115,7 @@ async fn quiet_then_wide_then_over() {
         let wide = only(&mut tx, &fleet).await;
         assert_eq!((wide.id, wide.verdict, wide.scope), (quiet.id, Verdict::Down, Scope::Global));
         assert_eq!((wide.started_at, wide.last_event, wide.regions.len()), (at(45_000), 2, 3));
-        assert_eq!(wide.regions[1].since_ms, Some(at(45_000)));
+        assert_eq!(wide.regions[1].since, Some(at(45_000)));
         let waiting = waiting(&mut tx, &fleet).await;
         assert_eq!((waiting[0].due_at, waiting[0].quiet), (at(57_000), true));
         assert_eq!((waiting[1].kind, waiting[1].due_at), (NoticeKind::Opened, at(58_000)));
@@ -175,7 +175,7 @@ async fn a_monitor_that_ends_resolves_its_incident_with_a_notice() {
         let mut spec = monitors::get(&mut tx, organisation, monitor).await.unwrap().unwrap().spec;
         spec.name = "shop".into();
         let none =
-            evaluation::end(&mut tx, organisation, monitor, &spec, Ending::Disabled, at(51_000));
+            evaluation::end(&mut tx, organisation, monitor, &spec, ClosureReason::Disabled, at(51_000));
         assert_eq!(none.await.unwrap().intents, 0);
 
         for region in 0..3 {
@@ -185,7 +185,7 @@ async fn a_monitor_that_ends_resolves_its_incident_with_a_notice() {
         tx.execute("UPDATE incidents SET paged = TRUE", params![]).await.unwrap();
 
         let ended =
-            evaluation::end(&mut tx, organisation, monitor, &spec, Ending::Deleted, at(53_000));
+            evaluation::end(&mut tx, organisation, monitor, &spec, ClosureReason::Deleted, at(53_000));
         assert_eq!(ended.await.unwrap().intents, 1);
         let over = only(&mut tx, &fleet).await;
         assert_eq!(over.summary, "shop was deleted while its incident was open");
@@ -208,7 +208,7 @@ async fn second_outage_of_open_incident_notifies_again() {
         let incident_id = only(&mut tx, &fleet).await.id;
         let outcome = "queued for delivery".to_owned();
         let settled =
-            [SettledIntent { incident_id, event_number: 1, outcome, by: Settlement::Sent }];
+            [SettledIntent { incident_id, event_number: 1, outcome, settlement: Settlement::Sent }];
         assert_eq!(intents::settle(&mut tx, organisation, &settled, at(52_500)).await.unwrap(), 1);
         let announced =
             [(incident_id, Announcement { at: at(52_500), finding: Finding::Down })].into();

@@ -72,7 +72,7 @@ async fn an_intent_waits_until_due_and_is_settled_once() {
             incident_id: opened.incident_id,
             event_number,
             outcome: "told 2 channels".to_owned(),
-            by: Settlement::Sent,
+            settlement: Settlement::Sent,
         };
         let both = [settled(1), settled(2)];
         assert_eq!(

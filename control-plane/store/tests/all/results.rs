@@ -7,7 +7,7 @@ use hyperverge_control_base::clock::new_id;
 use hyperverge_control_core::ids::MonitorId;
 use hyperverge_control_core::time::{Micros, TimestampMicros};
 use hyperverge_control_store::params;
-use hyperverge_control_store::results::{self, NewMissed, NewResult, Origin};
+use hyperverge_control_store::results::{self, NewMissedRange, NewResult, Origin};
 use hyperverge_test_servers::back_ends::on_both;
 use std::time::Duration;
 
@@ -27,9 +27,9 @@ fn result(monitor_id: MonitorId, slot: i64) -> NewResult {
         monitor_id,
         revision: 1,
         slot,
-        due_us: TimestampMicros::from_micros(slot * 1_000_000),
-        started_us: TimestampMicros::from_micros(slot * 1_000_000 + 10),
-        ended_us: TimestampMicros::from_micros(slot * 1_000_000 + 900),
+        due: TimestampMicros::from_micros(slot * 1_000_000),
+        started: TimestampMicros::from_micros(slot * 1_000_000 + 10),
+        ended: TimestampMicros::from_micros(slot * 1_000_000 + 900),
         outcome: 1,
         ..NewResult::default()
     }
@@ -50,14 +50,14 @@ async fn a_slot_is_stored_once_whoever_sends_it() {
 
         let twice = [result(monitor, 500), result(monitor, 500)];
         assert_eq!(results::insert(&mut tx, &first, &twice).await.unwrap(), 1);
-        let confirmation = NewResult { burst_id: new_id(), burst_index: 1, ..result(monitor, 500) };
+        let confirmation = NewResult { confirmation_id: new_id(), confirmation_index: 1, ..result(monitor, 500) };
         assert_eq!(results::insert(&mut tx, &first, &[confirmation]).await.unwrap(), 1);
         assert_eq!(results::insert(&mut tx, &first, &[]).await.unwrap(), 0);
         let batches = [(&first, &rows[..5]), (&origin(&fleet, 1), &rows[..3])];
         assert_eq!(results::insert_all(&mut tx, &batches).await.unwrap(), [0, 3]);
 
         let missed =
-            NewMissed { monitor_id: monitor, revision: 1, first_slot: 3, last_slot: 9, reason: 1 };
+            NewMissedRange { monitor_id: monitor, revision: 1, first_slot: 3, last_slot: 9, reason: 1 };
         for _ in 0..2 {
             let ranges = std::slice::from_ref(&missed);
             results::insert_missed(&mut tx, &first, ranges).await.unwrap();
@@ -79,11 +79,11 @@ async fn every_column_comes_back_and_pages_follow_each_other() {
             outcome: 3,
             reason: Some("status".into()),
             message: Some("500 was not expected".into()),
-            resolve_us: Some(Micros::from_micros(1)),
-            connect_us: Some(Micros::from_micros(2)),
-            tls_us: Some(Micros::from_micros(3)),
-            processing_us: Some(Micros::from_micros(4)),
-            transfer_us: None,
+            resolve: Some(Micros::from_micros(1)),
+            connect: Some(Micros::from_micros(2)),
+            tls: Some(Micros::from_micros(3)),
+            processing: Some(Micros::from_micros(4)),
+            transfer: None,
             address: Some("192.0.2.7:443".into()),
             status: Some(500),
             certificate_expires_s: Some(1_800_000_000),

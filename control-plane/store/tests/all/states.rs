@@ -4,7 +4,7 @@ use crate::at;
 use crate::fleet::small_fleet;
 use crate::monitor::{assigned_monitor, reported};
 use hyperverge_control_core::correlation::{
-    ConfirmationMarks, RegionState, Scope, StateRow, Verdict,
+    ConfirmationDedup, RegionState, Scope, StateRow, Verdict,
 };
 use hyperverge_control_core::ids::{ConfirmationId, MonitorId};
 use hyperverge_control_core::time::{Micros, Timestamp, TimestampMicros};
@@ -21,10 +21,10 @@ fn down(newest_slot: i64) -> StateRow {
         since: Some(Timestamp::from_secs(newest_slot)),
         failures: 2,
         successes: 0,
-        streak_began: Some(Timestamp::from_secs(newest_slot)),
-        newest_slot,
-        newest_at: None,
-        broken_at: None,
+        streak_started_at: Some(Timestamp::from_secs(newest_slot)),
+        latest_slot: newest_slot,
+        latest_check_at: None,
+        streak_broken_at: None,
         confirmation: None,
         observed_at: Some(Timestamp::from_secs(newest_slot)),
         reason: Some("connect_refused".into()),
@@ -45,12 +45,12 @@ async fn a_row_is_written_over_and_removed() {
             state: RegionState::Unknown,
             since: None,
             observed_at: None,
-            streak_began: None,
-            broken_at: Some(at(2_900)),
-            confirmation: Some(ConfirmationMarks {
+            streak_started_at: None,
+            streak_broken_at: Some(at(2_900)),
+            confirmation: Some(ConfirmationDedup {
                 id: ConfirmationId::from_uuid(monitor.as_uuid()),
-                index: 3,
-                below: u64::MAX - 1,
+                highest_index: 3,
+                bitmap: u64::MAX - 1,
             }),
             ..down(3)
         };
@@ -153,11 +153,11 @@ async fn the_overview_shows_every_seat_with_its_newest_result() {
             monitor_id: monitor,
             revision: 1,
             slot: 60,
-            due_us: TimestampMicros::from_micros(60_000_000),
-            started_us: TimestampMicros::from_micros(60_001_000),
-            ended_us: TimestampMicros::from_micros(60_003_000),
+            due: TimestampMicros::from_micros(60_000_000),
+            started: TimestampMicros::from_micros(60_001_000),
+            ended: TimestampMicros::from_micros(60_003_000),
             outcome: 1,
-            connect_us: Some(Micros::from_micros(5)),
+            connect: Some(Micros::from_micros(5)),
             details: Some(b"as sent".to_vec()),
             ..NewResult::default()
         };

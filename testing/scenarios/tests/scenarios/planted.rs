@@ -5,7 +5,7 @@
 //! covered automatically through the fields that they declare.
 
 use anyhow::{Context, Result};
-use hyperverge_control_core::notification::{ChannelKind, FieldForm};
+use hyperverge_control_core::notification::{ChannelKind, ConfigFieldType};
 use hyperverge_e2e::{RECIPIENT, targets};
 use hyperverge_protocol::monitor::Kind;
 use serde_json::{Map, Value, json};
@@ -114,33 +114,33 @@ pub(crate) fn monitor(kind: Kind, secret: &str, targets: &Targets) -> Option<Val
 /// Returns the configuration of a channel that sends `secret` to the echo server.
 pub(crate) fn channel(kind: ChannelKind, secret: &str, targets: &Targets) -> Value {
     let (base, in_url) = (format!("http://{}", targets.echo), at_most(secret, URL_CHARS));
-    let value = |name: &str, form: FieldForm| match (kind, name, form) {
+    let value = |name: &str, form: ConfigFieldType| match (kind, name, form) {
         // These fields aren't secret.
         (_, "chat_id" | "channel", _) => json!("ops"),
         (_, "topic_id", _) => json!(7),
         (_, "method", _) => json!("POST"),
         (_, "account_sid" | "username", _) | (ChannelKind::Twilio, "api_key", _) => json!("AC1"),
-        (_, "from", _) | (_, _, FieldForm::Numbers) => json!("+15550100000"),
-        (_, _, FieldForm::Flag | FieldForm::Optional(FieldForm::Flag)) => json!(false),
-        (ChannelKind::Alertmanager, "url", _) | (_, _, FieldForm::Optional(FieldForm::Url)) => {
+        (_, "from", _) | (_, _, ConfigFieldType::PhoneNumbers) => json!("+15550100000"),
+        (_, _, ConfigFieldType::Flag | ConfigFieldType::Optional(ConfigFieldType::Flag)) => json!(false),
+        (ChannelKind::Alertmanager, "url", _) | (_, _, ConfigFieldType::Optional(ConfigFieldType::Url)) => {
             json!(base)
         }
-        (_, _, FieldForm::Addresses) => json!([RECIPIENT]),
+        (_, _, ConfigFieldType::EmailAddresses) => json!([RECIPIENT]),
         (ChannelKind::Ntfy, "url", _) => json!(format!("{base}/{}", at_most(secret, 64))),
-        (_, _, FieldForm::Url) => json!(format!("{base}/webhooks/1/a?token={in_url}")),
+        (_, _, ConfigFieldType::Url) => json!(format!("{base}/webhooks/1/a?token={in_url}")),
         (
             _,
             _,
-            FieldForm::Key
-            | FieldForm::Line
-            | FieldForm::Optional(FieldForm::Key | FieldForm::Line),
+            ConfigFieldType::Key
+            | ConfigFieldType::Password
+            | ConfigFieldType::Optional(ConfigFieldType::Key | ConfigFieldType::Password),
         ) => {
             json!(at_most(secret, KEY_CHARS))
         }
-        (_, _, FieldForm::Texts | FieldForm::Optional(FieldForm::Texts)) => {
+        (_, _, ConfigFieldType::StringMap | ConfigFieldType::Optional(ConfigFieldType::StringMap)) => {
             json!({ "X-Key": secret })
         }
-        (_, _, FieldForm::Json | FieldForm::Optional(_)) => {
+        (_, _, ConfigFieldType::Json | ConfigFieldType::Optional(_)) => {
             json!({ "token": secret, "text": "{{headline}}" })
         }
     };

@@ -10,7 +10,7 @@ use crate::world::cast::Cast;
 use hyperverge_control_core::ids;
 use hyperverge_control_core::notification::NoticeKind;
 use hyperverge_control_core::paging::{
-    AlertKey, AlertMessage, AlertSnapshot, Outbox, RecipientResolver, compare,
+    AlertKey, AlertMessage, AlertSnapshot, Outbox, RecipientResolver, reconcile_alerts,
 };
 use hyperverge_control_core::time::Timestamp;
 use std::collections::{BTreeMap, BTreeSet};
@@ -30,9 +30,9 @@ pub(super) fn settle(
 
     let incidents = related(db, incidents);
     let snapshot = snapshot(db, cast, &incidents, now);
-    let changes = compare(snapshot, recipients, "https://hyperverge.example.com", now);
+    let changes = reconcile_alerts(snapshot, recipients, "https://hyperverge.example.com", now);
 
-    for row in changes.held {
+    for row in changes.sent {
         db.held.put((number_of(row.incident_id), number_of(row.key.channel_id) as usize), row);
     }
     for id in changes.new_warnings {
@@ -95,8 +95,8 @@ fn snapshot(
             (cast.monitors[monitor].id, paging::facts(db, cast, monitor, false, now))
         };
         snapshot.paging.monitors.extend(paging::monitor_of(row).map(facts));
-        snapshot.held.extend(db.held.range((id, 0)..=(id, usize::MAX)).map(|(_, row)| *row));
-        snapshot.waiting.extend(db.waiting(id).next().map(|_| id_of::<ids::IncidentId>(id)));
+        snapshot.sent.extend(db.held.range((id, 0)..=(id, usize::MAX)).map(|(_, row)| *row));
+        snapshot.pending.extend(db.waiting(id).next().map(|_| id_of::<ids::IncidentId>(id)));
     }
 
     let is_loaded = |id| ids.contains(&number_of(id));
@@ -128,7 +128,7 @@ fn sent(
     });
     let members: BTreeSet<IncidentId> = held.map(|((id, _), _)| *id).collect();
     let begins: BTreeSet<IncidentId> =
-        messages.iter().flat_map(|it| &it.begins).map(|id| number_of(*id)).collect();
+        messages.iter().flat_map(|it| &it.new_incidents).map(|id| number_of(*id)).collect();
 
     Some(SentNotice {
         kind: notice.kind,

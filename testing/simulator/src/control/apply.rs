@@ -10,7 +10,7 @@ use hyperverge_control_core::time::Timestamp;
 use std::collections::BTreeMap;
 
 /// Applies `changes` and returns the notification delay, in milliseconds, of each incident in
-/// [`Plan::sends`].
+/// [`Plan::announcements`].
 pub(super) fn apply(
     db: &mut Database,
     changes: PagingChanges,
@@ -18,20 +18,20 @@ pub(super) fn apply(
     now: Timestamp,
 ) -> BTreeMap<IncidentId, i64> {
     let sends =
-        changes.plan.sends.iter().map(|send| (number_of(send.incident_id), send.event_number));
+        changes.plan.announcements.iter().map(|send| (number_of(send.incident_id), send.event_number));
     let waits = sends.filter_map(|key| Some((key.0, db.intents.get(&key)?.waits))).collect();
 
-    for incident in &changes.leaves {
+    for incident in &changes.removed_from_group {
         alter(db, number_of(*incident), |row| row.group = None);
     }
-    for group in changes.formed.values() {
+    for group in changes.new_groups.values() {
         let (id, quiet) = (number_of(group.id), group.quiet);
         db.groups.put(id, group.clone());
         let lead = number_of(group.lead_incident_id);
         notes.push(Note::GroupFormed { id, cause: group.cause.clone(), lead, quiet });
         notes.push(Note::GroupJoined { group: id, incident: lead, how: Joined::Leads });
     }
-    joined(db, &changes.plan, &changes.formed, notes);
+    joined(db, &changes.plan, &changes.new_groups, notes);
     for Membership { group, incidents } in &changes.memberships {
         for incident in incidents {
             alter(db, number_of(*incident), |row| row.group = Some(number_of(*group)));
@@ -44,13 +44,13 @@ pub(super) fn apply(
             row.paged |= announcement.finding == Finding::Down;
         });
     }
-    for (id, group) in changes.groups {
+    for (id, group) in changes.updated_groups {
         db.groups.put(number_of(id), group);
     }
 
     for suppressed in changes.suppressed {
         let (incident, kind, reason) =
-            (number_of(suppressed.incident_id), suppressed.kind, suppressed.why);
+            (number_of(suppressed.incident_id), suppressed.kind, suppressed.explanation);
         notes.push(Note::Suppressed { incident, kind, reason });
     }
     for postponed in changes.postponed {
@@ -60,7 +60,7 @@ pub(super) fn apply(
         db.intents.put(key, IntentRow { due_at, suppressed, ..intent });
     }
 
-    for id in changes.plan.closes.iter().map(|id| number_of(*id)) {
+    for id in changes.plan.closed_groups.iter().map(|id| number_of(*id)) {
         if let Some(group) = db.groups.get(&id).cloned() {
             db.groups.put(id, StoredGroup { resolved_at: Some(now), ..group });
             notes.push(Note::GroupClosed(id));
@@ -101,10 +101,10 @@ fn joined(
     notes: &mut Vec<Note>,
 ) {
     use hyperverge_control_core::paging::GroupRef;
-    let listed: Vec<_> = plan.forms.iter().flat_map(|form| form.lists()).collect();
+    let listed: Vec<_> = plan.new_groups.iter().flat_map(|form| form.suppressed_joins()).collect();
     for join in listed.iter().chain(&plan.joins) {
         let group = match join.group {
-            GroupRef::Known(id) => Some(id),
+            GroupRef::Existing(id) => Some(id),
             GroupRef::LedBy(lead) => formed.get(&lead).map(|group| group.id),
         };
         let Some(group) = group.map(number_of) else { continue };

@@ -8,7 +8,7 @@ use crate::world::cast::{Cast, MonitorIndex};
 use hyperverge_control_core::correlation::{Verdict, evaluate};
 use hyperverge_control_core::evaluation::MonitorState;
 use hyperverge_control_core::history::Revision;
-use hyperverge_control_core::incident::{Ending, end as end_incident};
+use hyperverge_control_core::incident::{ClosureReason, close_unrecovered as end_incident};
 use hyperverge_control_core::subject::SubjectKind;
 use hyperverge_control_core::time::Timestamp;
 use hyperverge_protocol::monitor::MonitorSpec;
@@ -35,8 +35,8 @@ pub(super) fn change(
     db.revisions.put((monitor, number), revision);
 
     let ending = match after {
-        None => Some(Ending::Deleted),
-        Some(after) => Ending::of(before, after),
+        None => Some(ClosureReason::Deleted),
+        Some(after) => ClosureReason::from_spec_change(before, after),
     };
     if let Some(ending) = ending {
         end(db, cast, (monitor, ending), notes, now);
@@ -51,7 +51,7 @@ pub(super) fn change(
 fn end(
     db: &mut Database,
     cast: &Cast,
-    (monitor, ending): (MonitorIndex, Ending),
+    (monitor, ending): (MonitorIndex, ClosureReason),
     notes: &mut Vec<Note>,
     now: Timestamp,
 ) {

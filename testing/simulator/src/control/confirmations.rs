@@ -6,9 +6,9 @@ use super::incidents::{id_of, number_of};
 use super::note::{Note, StoredResult};
 use crate::world::cast::{AgentIndex, Cast, MonitorIndex, RegionIndex};
 use hyperverge_agent_core::schedule::ConfirmationRound;
-use hyperverge_control_core::correlation::confirmation::{Last, RECHECK_ORIGIN, WINDOW_MS};
+use hyperverge_control_core::correlation::confirmation::{LastConfirmation, RECHECK_ORIGIN, RATE_LIMIT_WINDOW};
 use hyperverge_control_core::evaluation::{
-    ConfirmationBudget, ConfirmationTarget, MonitorChanges, WatchedMonitor, confirm as decide,
+    ConfirmationBudget, ConfirmationTarget, MonitorChanges, MonitorWithRegions, confirm as decide,
 };
 use hyperverge_control_core::ids::{ConfirmationId, MonitorId};
 use hyperverge_control_core::results::ConfirmationOrder;
@@ -24,11 +24,11 @@ use uuid::Uuid;
 pub(super) fn confirm(
     db: &mut Database,
     cast: &Cast,
-    evaluated: &[(WatchedMonitor, MonitorChanges)],
+    evaluated: &[(MonitorWithRegions, MonitorChanges)],
     notes: &mut Vec<Note>,
     now: Timestamp,
 ) {
-    let began = || evaluated.iter().filter(|(_, changes)| changes.may_ask());
+    let began = || evaluated.iter().filter(|(_, changes)| changes.may_need_confirmation());
     let monitor_of = |id: &MonitorId| cast.monitor_by_id.get(id).copied();
     let monitors: Vec<MonitorIndex> =
         began().filter_map(|(monitor, _)| monitor_of(&monitor.monitor_id)).collect();
@@ -47,7 +47,7 @@ pub(super) fn confirm(
     db.next_confirmation = next;
 
     let agent_of = |name: &String| cast.agents.iter().position(|agent| agent.name == *name);
-    for (confirmation, regions) in decided.asked {
+    for (confirmation, regions) in decided.requested {
         let Some(monitor) = monitor_of(&confirmation.monitor_id) else { continue };
         let origin = agent_of(&confirmation.agent_id);
         end(db, monitor, now);
@@ -56,8 +56,8 @@ pub(super) fn confirm(
             monitor,
             revision: confirmation.revision,
             origin,
-            failures: confirmation.failures,
-            asked_at: confirmation.asked_at,
+            failures: confirmation.max_failures,
+            asked_at: confirmation.requested_at,
             expires_at: confirmation.expires_at,
             settled: false,
         };
@@ -95,7 +95,7 @@ fn budget(
     now: Timestamp,
 ) -> ConfirmationBudget {
     let recent =
-        db.confirmations.iter().rev().take_while(|(_, row)| row.asked_at > now - WINDOW_MS);
+        db.confirmations.iter().rev().take_while(|(_, row)| row.asked_at > now - RATE_LIMIT_WINDOW);
     let recent = recent.map(|(_, row)| {
         let host = cast.monitors[row.monitor].spec.connection_host();
         (row.origin.map_or(RECHECK_ORIGIN, |agent| &cast.agents[agent].name).to_owned(), host, 1)
@@ -106,14 +106,14 @@ fn budget(
     });
     ConfirmationBudget {
         recent: recent.collect(),
-        newest: newest.collect(),
+        latest_by_monitor: newest.collect(),
         targets: monitors.iter().flat_map(|monitor| targets(db, cast, *monitor)).collect(),
     }
 }
 
 /// Converts a monitor's latest confirmation round to the form used by the decision logic.
-pub(super) fn last(row: &ConfirmationRow, now: Timestamp) -> Last {
-    Last { asked_at: row.asked_at, active: !row.settled && row.expires_at > now }
+pub(super) fn last(row: &ConfirmationRow, now: Timestamp) -> LastConfirmation {
+    LastConfirmation { requested_at: row.asked_at, active: !row.settled && row.expires_at > now }
 }
 
 /// Returns the online agents that are currently assigned to a monitor.
@@ -230,8 +230,8 @@ pub(super) fn orders(
                 ConfirmationOrder {
                     monitor_id,
                     revision,
-                    failures: confirmation.failures,
-                    asked_at,
+                    max_failures: confirmation.failures,
+                    requested_at: asked_at,
                 },
             )
         })

@@ -7,7 +7,7 @@ use crate::world::cast::{AgentIndex, MonitorIndex, RegionIndex};
 use hyperverge_agent_core::Lane;
 use hyperverge_control_core::assignment::Slots;
 use hyperverge_control_core::correlation::{
-    Newest, RegionView, Scope, SlotReport, StateRow, Verdict,
+    LatestCheck, RegionView, Scope, SlotReport, StateRow, Verdict,
 };
 use hyperverge_control_core::evaluation::MonitorState;
 use hyperverge_control_core::failure_rate::RecentChecks;
@@ -15,7 +15,7 @@ use hyperverge_control_core::history::Revision;
 use hyperverge_control_core::incident::Announcement;
 use hyperverge_control_core::incident::Details;
 use hyperverge_control_core::notification::NoticeKind;
-use hyperverge_control_core::paging::{AlertKey, HeldMember, Outbox, StoredGroup};
+use hyperverge_control_core::paging::{AlertKey, AlertMembership, Outbox, StoredGroup};
 use hyperverge_control_core::severity::Severity;
 use hyperverge_control_core::subject::SubjectKind;
 use hyperverge_control_core::time::{TimeDelta, Timestamp};
@@ -214,7 +214,7 @@ tables! {
     /// Stored check results. The value is `None` if the result has no reliable timestamp.
     results: ResultKey => Option<SlotReport>,
     /// The revision and slot of the latest stored check.
-    newest: (MonitorIndex, RegionIndex) => (i64, Newest),
+    newest: (MonitorIndex, RegionIndex) => (i64, LatestCheck),
     region_states: (MonitorIndex, RegionIndex) => StateRow,
     monitor_states: MonitorIndex => MonitorState,
     recent: MonitorIndex => RecentChecks,
@@ -228,7 +228,7 @@ tables! {
     unsettled: (IncidentId, i64) => (),
     groups: u64 => StoredGroup,
     /// The alerts sent for each incident, keyed by incident and channel.
-    held: (IncidentId, usize) => HeldMember,
+    held: (IncidentId, usize) => AlertMembership,
     outbox: AlertKey => Outbox,
     /// When each incident's alerts must next be reconciled.
     marks: IncidentId => Timestamp,

@@ -6,10 +6,10 @@ use super::incidents::{open_of, record};
 use super::note::Note;
 use crate::world::cast::{Cast, MonitorIndex, RegionIndex};
 use hyperverge_control_core::correlation::{
-    Ability, MonitorRegion, NoVote, RegionAssignment, without_vote,
+    VoteEligibility, MonitorRegion, VoteExclusion, RegionAssignment, vote_exclusions,
 };
 use hyperverge_control_core::evaluation::{
-    MonitorChanges, MonitorSnapshot, RegionReports, WatchedMonitor, evaluate as decide,
+    MonitorChanges, MonitorSnapshot, RegionReports, MonitorWithRegions, evaluate as decide,
     plan_recheck,
 };
 use hyperverge_control_core::subject::SubjectKind;
@@ -25,7 +25,7 @@ pub(super) fn evaluate(
     reports: &[RegionReports],
     notes: &mut Vec<Note>,
     now: Timestamp,
-) -> Option<(WatchedMonitor, MonitorChanges)> {
+) -> Option<(MonitorWithRegions, MonitorChanges)> {
     let decide =
         |snapshot: &mut _| decide(snapshot, reports, TimeDelta::from_millis(cast.group_wait), now);
     evaluate_by(db, cast, monitor, decide, notes, now)
@@ -38,7 +38,7 @@ pub(super) fn evaluate_and_recheck(
     monitor: MonitorIndex,
     notes: &mut Vec<Note>,
     now: Timestamp,
-) -> Option<(WatchedMonitor, MonitorChanges)> {
+) -> Option<(MonitorWithRegions, MonitorChanges)> {
     let decide = |snapshot: &mut MonitorSnapshot| {
         let mut changes = decide(snapshot, &[], TimeDelta::from_millis(cast.group_wait), now);
         plan_recheck(snapshot, &mut changes, now);
@@ -54,11 +54,11 @@ fn evaluate_by(
     decide: impl FnOnce(&mut MonitorSnapshot) -> MonitorChanges,
     notes: &mut Vec<Note>,
     now: Timestamp,
-) -> Option<(WatchedMonitor, MonitorChanges)> {
+) -> Option<(MonitorWithRegions, MonitorChanges)> {
     let (mut snapshot, incident) = load(db, cast, monitor)?;
     let mut changes = decide(&mut snapshot);
     apply(db, cast, (monitor, incident), &snapshot, &mut changes, notes, now);
-    if changes.has_warning_left {
+    if changes.has_remaining_warning {
         evaluate(db, cast, monitor, &[], notes, now);
     }
     Some((snapshot.monitor, changes))
@@ -72,32 +72,32 @@ fn load(
     let state = db.monitor_states.lock(&monitor)?.clone();
     let (id, incident) = open_of(db, (SubjectKind::Monitor, monitor)).unzip();
     let monitor = watched(db, cast, monitor);
-    Some((MonitorSnapshot { monitor, state, incident, delayed_until: None }, id))
+    Some((MonitorSnapshot { monitor, state, incident, results_delayed_until: None }, id))
 }
 
 /// Loads a monitor together with the state of its regions.
-pub(super) fn watched(db: &Database, cast: &Cast, monitor: MonitorIndex) -> WatchedMonitor {
+pub(super) fn watched(db: &Database, cast: &Cast, monitor: MonitorIndex) -> MonitorWithRegions {
     let watched = &cast.monitors[monitor];
-    let ability = |region: &RegionIndex| Ability {
+    let ability = |region: &RegionIndex| VoteEligibility {
         able_at: db.able.get(&(monitor, *region)).copied(),
         assigned_at: db.current.get(&(monitor, *region)).map(|current| current.assigned_at),
         // Simulated agents never reject checks and are never revoked.
-        ..Ability::default()
+        ..VoteEligibility::default()
     };
-    let no_votes = without_vote(&watched.seats.iter().map(ability).collect::<Vec<_>>());
+    let no_votes = vote_exclusions(&watched.seats.iter().map(ability).collect::<Vec<_>>());
     let seats = watched.seats.iter().zip(no_votes);
     let revised = db.revisions.get(&(monitor, watched.revision)).filter(|it| it.number > 1);
     let mut seats: Vec<MonitorRegion> =
         seats.map(|(region, no_vote)| seat(db, cast, (monitor, *region), no_vote)).collect();
     let recent = db.recent.get(&monitor).cloned().unwrap_or_default();
-    recent.apply(&mut seats);
+    recent.apply_to(&mut seats);
 
-    WatchedMonitor {
+    MonitorWithRegions {
         monitor_id: watched.id,
         revision: watched.revision,
         spec: Arc::clone(&watched.spec),
-        seats,
-        recent,
+        regions: seats,
+        recent_checks: recent,
         revised_at: revised.map(|revision| revision.created_at),
     }
 }
@@ -106,25 +106,25 @@ fn seat(
     db: &Database,
     cast: &Cast,
     (monitor, region): (MonitorIndex, RegionIndex),
-    no_vote: Option<NoVote>,
+    no_vote: Option<VoteExclusion>,
 ) -> MonitorRegion {
     let revision = cast.monitors[monitor].revision;
     let current = db.current.get(&(monitor, region)).filter(|it| it.revision == revision);
     MonitorRegion {
         region: cast.regions[region].name.clone(),
         region_id: Some(cast.regions[region].id),
-        held: current.map(|current| RegionAssignment {
+        assignment: current.map(|current| RegionAssignment {
             revision: current.revision,
             first_slot: current.first_slot,
             slots: current.slots,
-            predecessor_through: current.predecessor_through,
+            predecessor_complete_through: current.predecessor_through,
             complete_through: db.complete.get(&current.agent).copied(),
             distrusted: db.distrusted.get(&current.agent).is_some(),
         }),
         row: db.region_states.get(&(monitor, region)).cloned(),
-        differs: None,
-        no_vote,
-        rate: None,
+        mismatch: None,
+        vote_exclusion: no_vote,
+        failure_rate: None,
     }
 }
 
@@ -144,7 +144,7 @@ fn apply(
             None => db.region_states.remove(&(monitor, *region)),
         }
     }
-    changes.recent.take().into_iter().for_each(|recent| db.recent.put(monitor, recent));
+    changes.recent_checks.take().into_iter().for_each(|recent| db.recent.put(monitor, recent));
 
     let before = &snapshot.state;
     if let (Some(next), Some(input)) = (changes.state.take(), &changes.input) {

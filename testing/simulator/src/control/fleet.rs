@@ -9,11 +9,11 @@ use super::note::Note;
 use crate::agent::{AgentSet, Place};
 use crate::world::cast::{AgentIndex, Cast, MonitorIndex};
 use hyperverge_control_core::assignment::{
-    self, Assign, Current, Ended, Health, Monitor, Plan, Region,
+    self, NewAssignment, CurrentAssignment, EndedAssignment, Health, Monitor, Plan, Region,
 };
-use hyperverge_control_core::correlation::{SILENT, Scope};
+use hyperverge_control_core::correlation::{AGENT_OFFLINE, Scope};
 use hyperverge_control_core::ids::{MonitorId, RegionId};
-use hyperverge_control_core::incident::{Open, fleet};
+use hyperverge_control_core::incident::{OpenIncident, fleet};
 use hyperverge_control_core::liveness::{self, Settings};
 use hyperverge_control_core::subject::SubjectKind;
 use hyperverge_control_core::time::{TimeDelta, Timestamp};
@@ -43,22 +43,22 @@ pub(super) fn liveness(
         region_id: cast.regions[cast.agents[index].region].id,
         last_heartbeat_at: db.heartbeats.get(&index).map(|beat| beat.at),
         lost_at: db.lost.get(&index).copied(),
-        barred: false,
+        is_quarantined: false,
         is_draining: false,
         is_ephemeral: false,
     });
     let mut input =
         liveness::Input { agents: agents.collect(), listening_since, ..Default::default() };
     for ((kind, index), id) in db.open.iter() {
-        let row = db.incidents.get(id).filter(|row| row.cause.as_deref() == Some(SILENT));
+        let row = db.incidents.get(id).filter(|row| row.cause.as_deref() == Some(AGENT_OFFLINE));
         match (kind, row) {
             (SubjectKind::Agent, Some(_)) => {
-                _ = input.offline.insert(cast.agents[*index].name.clone())
+                _ = input.offline_agents.insert(cast.agents[*index].name.clone())
             }
             (SubjectKind::Region, Some(row)) => {
                 let region = cast.regions[*index].id;
-                input.silent.insert(region);
-                input.long_silent.extend((row.scope == Scope::Global).then_some(region));
+                input.offline_regions.insert(region);
+                input.escalated_regions.extend((row.scope == Scope::Global).then_some(region));
             }
             _ => {}
         }
@@ -66,16 +66,16 @@ pub(super) fn liveness(
 
     let plan = liveness::plan(&input, Settings::default(), now);
     let index_of = |id: &String| cast.agents.iter().position(|agent| agent.name == *id);
-    for agent in plan.lost.iter().filter_map(|(id, _)| index_of(id)) {
+    for agent in plan.lost_agents.iter().filter_map(|(id, _)| index_of(id)) {
         db.lost.put(agent, now);
         notes.push(Note::AgentLost(agent));
     }
-    for agent in plan.found.iter().filter_map(index_of) {
+    for agent in plan.reconnected_agents.iter().filter_map(index_of) {
         db.lost.remove(&agent);
         notes.push(Note::AgentFound(agent));
     }
 
-    for region in &plan.silent {
+    for region in &plan.offline_regions {
         let Some(index) = cast.region_by_id.get(&region.region_id).copied() else { continue };
         let subject = (SubjectKind::Region, index);
         let offline = fleet::region_offline(
@@ -87,10 +87,10 @@ pub(super) fn liveness(
         // Don't replace an incident that the region already has because of faulty agents.
         follow(db, subject, |open| open.is_none().then_some(offline), notes, now);
     }
-    for region in &plan.heard {
+    for region in &plan.recovered_regions {
         let Some(index) = cast.region_by_id.get(region).copied() else { continue };
         let named = (*region, cast.regions[index].name.as_str());
-        let back = |open: Option<&Open>| Some(fleet::region_back(&input, named, open?, now));
+        let back = |open: Option<&OpenIncident>| Some(fleet::resolve_offline_region(&input, named, open?, now));
         follow(db, (SubjectKind::Region, index), back, notes, now);
     }
 
@@ -105,14 +105,14 @@ fn offline(
     notes: &mut Vec<Note>,
     now: Timestamp,
 ) {
-    for region in plan.stay_silent.iter().filter_map(|id| cast.region_by_id.get(id).copied()) {
+    for region in plan.escalated_regions.iter().filter_map(|id| cast.region_by_id.get(id).copied()) {
         let name = &cast.regions[region].name;
-        let offline = |open: Option<&Open>| Some(fleet::region_long_offline(name, open?, now));
+        let offline = |open: Option<&OpenIncident>| Some(fleet::region_still_offline(name, open?, now));
         follow(db, (SubjectKind::Region, region), offline, notes, now);
     }
 
     let index_of = |id: &String| cast.agents.iter().position(|agent| agent.name == *id);
-    for (name, heard) in &plan.stay_offline {
+    for (name, heard) in &plan.offline_agents {
         let Some(agent) = index_of(name) else { continue };
         let offline =
             fleet::agent_offline(name, &cast.regions[cast.agents[agent].region].name, *heard, now);
@@ -126,7 +126,7 @@ fn offline(
     }
     for name in &plan.back_online {
         let Some(agent) = index_of(name) else { continue };
-        let back = |open: Option<&Open>| Some(fleet::agent_back(input, (name, name), open?, now));
+        let back = |open: Option<&OpenIncident>| Some(fleet::resolve_offline_agent(input, (name, name), open?, now));
         follow(db, (SubjectKind::Agent, agent), back, notes, now);
     }
 }
@@ -144,7 +144,7 @@ pub(super) fn stale(
         db.region_states.iter().map(|((monitor, _), _)| *monitor).collect();
     let states = db.monitor_states.iter();
     turning.extend(states.filter(|(_, it)| !it.is_steady()).map(|(id, _)| *id));
-    turning.extend(db.recent.iter().filter(|(_, it)| it.is_watched()).map(|(id, _)| *id));
+    turning.extend(db.recent.iter().filter(|(_, it)| it.is_tracking()).map(|(id, _)| *id));
 
     let fresh = now - LAG_MS..=now + LAG_MS;
     let lags =
@@ -166,7 +166,7 @@ pub(super) fn stale(
 pub(super) fn plan(db: &mut Database, cast: &Cast, notes: &mut Vec<Note>, now: Timestamp) {
     let plan = assignment::plan(&input(db, cast), now);
     write(db, cast, &plan, now);
-    let changed = plan.agents();
+    let changed = plan.affected_agents();
     for agent in 0..cast.agents.len() {
         let due = db
             .sets
@@ -179,7 +179,7 @@ pub(super) fn plan(db: &mut Database, cast: &Cast, notes: &mut Vec<Note>, now: T
     }
 }
 
-fn input(db: &Database, cast: &Cast) -> assignment::Input {
+fn input(db: &Database, cast: &Cast) -> assignment::PlannerInput {
     let capabilities =
         Kind::ALL.iter().map(|kind| kind.capability()).chain([FIRST_CHECK_CAPABILITY]);
     let agents = (0..cast.agents.len()).map(|index| assignment::Agent {
@@ -187,42 +187,42 @@ fn input(db: &Database, cast: &Cast) -> assignment::Input {
         region_id: cast.regions[cast.agents[index].region].id,
         health: match (db.heartbeats.get(&index), db.lost.get(&index)) {
             (Some(_), None) => Health::Healthy,
-            _ => Health::Silent,
+            _ => Health::Offline,
         },
         capabilities: capabilities.clone().map(str::to_owned).collect(),
         complete_through: db.complete.get(&index).copied(),
         distrusted: db.distrusted.get(&index).is_some(),
         is_draining: false,
-        is_settled: false,
+        is_stable: false,
     });
 
     let monitors = cast.monitors.iter();
     let regions = cast.regions.iter();
-    assignment::Input {
-        monitors: monitors.map(|it| Monitor::of(it.id, it.revision, &it.monitor.spec)).collect(),
+    assignment::PlannerInput {
+        monitors: monitors.map(|it| Monitor::from_spec(it.id, it.revision, &it.monitor.spec)).collect(),
         regions: regions
             .map(|it| Region { id: it.id, name: it.name.clone(), is_private: false })
             .collect(),
-        refusals: Vec::new(),
+        rejections: Vec::new(),
         agents: agents.collect(),
         current: db
             .current
             .iter()
-            .map(|((monitor, region), row)| Current {
+            .map(|((monitor, region), row)| CurrentAssignment {
                 monitor_id: cast.monitors[*monitor].id,
                 region_id: cast.regions[*region].id,
                 agent_id: cast.agents[row.agent].name.clone(),
                 revision: row.revision,
                 first_slot: row.first_slot,
                 slots: row.slots,
-                predecessor_through: row.predecessor_through,
+                predecessor_complete_through: row.predecessor_through,
             })
             .collect(),
         ended: db
             .ended
             .iter()
             .filter(|(place, _)| db.current.get(place).is_none())
-            .map(|((monitor, region), row)| Ended {
+            .map(|((monitor, region), row)| EndedAssignment {
                 monitor_id: cast.monitors[*monitor].id,
                 region_id: cast.regions[*region].id,
                 revision: row.revision,
@@ -230,13 +230,13 @@ fn input(db: &Database, cast: &Cast) -> assignment::Input {
                 slots: row.slots,
             })
             .collect(),
-        together: 0,
+        batch_size: 0,
         monitor_count: 0,
     }
 }
 
 fn write(db: &mut Database, cast: &Cast, plan: &Plan, now: Timestamp) {
-    for end in &plan.ends {
+    for end in &plan.to_end {
         let Some(place) = place_of(cast, end.monitor_id, end.region_id) else { continue };
         let Some(row) = db.current.lock(&place).cloned() else { continue };
         let ended = AssignmentRow { last_slot: Some(end.last_slot), ended_at: Some(now), ..row };
@@ -249,7 +249,7 @@ fn write(db: &mut Database, cast: &Cast, plan: &Plan, now: Timestamp) {
         db.current.remove(&place);
     }
 
-    for assign in &plan.assigns {
+    for assign in &plan.to_start {
         let Some(place) = place_of(cast, assign.monitor_id, assign.region_id) else { continue };
         db.current.lock(&place);
         let Some(row) = row_of(cast, assign, now) else { continue };
@@ -264,7 +264,7 @@ fn place_of(cast: &Cast, monitor: MonitorId, region: RegionId) -> Option<(usize,
     Some((*cast.monitor_by_id.get(&monitor)?, *cast.region_by_id.get(&region)?))
 }
 
-fn row_of(cast: &Cast, assign: &Assign, now: Timestamp) -> Option<AssignmentRow> {
+fn row_of(cast: &Cast, assign: &NewAssignment, now: Timestamp) -> Option<AssignmentRow> {
     Some(AssignmentRow {
         agent: cast.agents.iter().position(|agent| agent.name == assign.agent_id)?,
         revision: assign.revision,
@@ -273,7 +273,7 @@ fn row_of(cast: &Cast, assign: &Assign, now: Timestamp) -> Option<AssignmentRow>
         last_slot: None,
         assigned_at: now,
         ended_at: None,
-        predecessor_through: assign.predecessor_through,
+        predecessor_through: assign.predecessor_complete_through,
     })
 }
 

@@ -5,9 +5,9 @@ use super::EPOCH_MS;
 use super::database::Database;
 use crate::world::cast::{Cast, MonitorIndex};
 use hyperverge_control_core::history::{
-    Arrival, DistrustPeriod, History, PastAssignment, Place, Through,
+    ReceivedReport, DistrustPeriod, History, PastAssignment, RegionHistory, BatchWatermark,
 };
-use hyperverge_control_core::record::{Window, record};
+use hyperverge_control_core::record::{Window, compute_history};
 use hyperverge_control_core::time::Timestamp;
 use hyperverge_control_core::uptime::VerdictChange;
 
@@ -18,7 +18,7 @@ pub fn verdicts(
     monitor: MonitorIndex,
     now: Timestamp,
 ) -> Vec<VerdictChange> {
-    let regions = cast.regions.iter().map(|region| Place {
+    let regions = cast.regions.iter().map(|region| RegionHistory {
         id: region.id,
         name: region.name.clone(),
         first_agent_at: Some(Timestamp::from_millis(EPOCH_MS)),
@@ -40,10 +40,10 @@ pub fn verdicts(
     };
     let window = Window {
         range: Timestamp::from_millis(EPOCH_MS)..now,
-        read: Timestamp::from_millis(EPOCH_MS)..now,
+        read_range: Timestamp::from_millis(EPOCH_MS)..now,
         complete_through: now,
     };
-    record(history, &[], &window).changes
+    compute_history(history, &[], &window).changes
 }
 
 fn assignments(db: &Database, cast: &Cast, monitor: MonitorIndex) -> Vec<PastAssignment> {
@@ -65,16 +65,16 @@ fn assignments(db: &Database, cast: &Cast, monitor: MonitorIndex) -> Vec<PastAss
 
 /// Loads a monitor's results as if they all arrived at `now`, because verdict history doesn't
 /// depend on arrival times.
-fn arrivals(db: &Database, cast: &Cast, monitor: MonitorIndex, now: Timestamp) -> Vec<Arrival> {
+fn arrivals(db: &Database, cast: &Cast, monitor: MonitorIndex, now: Timestamp) -> Vec<ReceivedReport> {
     let first = |monitor| (monitor, 0, 0, i64::MIN, 0, 0);
     let results = db.results.range(first(monitor)..first(monitor + 1));
     let arrivals = results.filter_map(|((_, region, revision, ..), report)| {
-        Some(Arrival {
+        Some(ReceivedReport {
             received_at: now,
             region_id: cast.regions[*region].id,
             revision: *revision,
-            step: report.clone()?,
-            through: Through::Unsaid,
+            report: report.clone()?,
+            watermark: BatchWatermark::Absent,
         })
     });
     arrivals.collect()

@@ -6,7 +6,7 @@ use crate::world::cast::Cast;
 use hyperverge_control_core::correlation::Verdict;
 use hyperverge_control_core::ids::Id;
 use hyperverge_control_core::incident::{
-    self, Change, Condition, EventKind, Incident, IncidentState, Open, OutagePhase, Track,
+    self, Change, Condition, EventKind, Incident, IncidentState, OpenIncident, OutagePhase, Track,
 };
 use hyperverge_control_core::notification::{NoticeKind, NoticeRegion};
 use hyperverge_control_core::subject::SubjectKind;
@@ -63,14 +63,14 @@ pub(super) fn platform_incidents(
 }
 
 /// Locks and returns the subject's open incident, with the state needed to update it.
-pub(super) fn open_of(db: &mut Database, subject: Subject) -> Option<(IncidentId, Open)> {
+pub(super) fn open_of(db: &mut Database, subject: Subject) -> Option<(IncidentId, OpenIncident)> {
     let id = *db.open.lock(&subject)?;
     let row = db.incidents.lock(&id)?.clone();
     let mut waiting = db.waiting(id).map(|(_, intent)| intent);
     let opening = waiting.find(|intent| intent.kind == NoticeKind::Opened && !intent.quiet);
     let phase = OutagePhase::new(row.paged, opening.map(|intent| intent.suppressed.is_some()));
 
-    let open = Open {
+    let open = OpenIncident {
         verdict: row.verdict,
         scope: row.scope,
         cause: row.cause,
@@ -79,10 +79,10 @@ pub(super) fn open_of(db: &mut Database, subject: Subject) -> Option<(IncidentId
         opened_at: row.opened_at,
         changed_at: row.changed_at,
         phase,
-        flaps: row.flaps,
-        widest_down: row.widest_down,
+        is_flapping: row.flaps,
+        max_down_scope: row.widest_down,
         stays_warning: row.stays_warning,
-        is_above_warning: db.resting.contains(&subject),
+        has_open_warning: db.resting.contains(&subject),
         details: row.details,
     };
     Some((id, open))
@@ -92,12 +92,12 @@ pub(super) fn open_of(db: &mut Database, subject: Subject) -> Option<(IncidentId
 pub(super) fn follow(
     db: &mut Database,
     subject: Subject,
-    condition: impl FnOnce(Option<&Open>) -> Option<Condition>,
+    condition: impl FnOnce(Option<&OpenIncident>) -> Option<Condition>,
     notes: &mut Vec<Note>,
     now: Timestamp,
 ) {
     let (id, open) = open_of(db, subject).unzip();
-    let change = condition(open.as_ref()).and_then(|it| incident::follow(open.as_ref(), it, now));
+    let change = condition(open.as_ref()).and_then(|it| incident::reconcile(open.as_ref(), it, now));
     if let Some(change) = change {
         record(db, subject, id, (change, None), notes, now);
     }
@@ -123,7 +123,7 @@ pub(super) fn record(
         (db.next_incident, IncidentRow::new(subject, &change, now))
     });
 
-    row.flaps = change.flaps(row.flaps);
+    row.flaps = change.is_flapping_after(row.flaps);
     row.details = change.details().clone();
     let kind = change.kind();
     row.verdict = change.verdict;
@@ -158,7 +158,7 @@ pub(super) fn record(
             kind: asked.kind,
             due_at: asked.due_at,
             waits: (asked.due_at - now).as_millis(),
-            quiet: asked.quiet,
+            quiet: asked.is_low_priority,
             suppressed: None,
             outcome: None,
         };

@@ -7,10 +7,10 @@ use super::note::{Note, StoredResult};
 use super::reports::GroupReports;
 use crate::world::cast::{AgentIndex, Cast, MonitorIndex, RegionIndex};
 use hyperverge_agent_core::Lane;
-use hyperverge_control_core::correlation::{Newest, SlotReport, shows_ability};
+use hyperverge_control_core::correlation::{LatestCheck, SlotReport, can_check_target};
 use hyperverge_control_core::ids::{BootId, MonitorId};
 use hyperverge_control_core::results::{
-    AcceptedRow, AssignedSlots, NewResult, RowValidator, SKEW_MS,
+    AcceptedRow, AssignedSlots, NewResult, RowValidator, MAX_CLOCK_SKEW,
 };
 use hyperverge_control_core::time::{Micros, Timestamp};
 use hyperverge_protocol::outcome::Outcome;
@@ -92,7 +92,7 @@ fn one(
     // A rejected row leaves a gap, so its batch must not advance the completeness watermark.
     let through = batch.complete_through_ms.filter(|_| !batch.undated && row.refused == 0);
     if let Some(through) = through.filter(|_| is_of_present_set(db, agent, batch)) {
-        raise_complete_through(db, agent, Timestamp::from_millis(through), now + SKEW_MS);
+        raise_complete_through(db, agent, Timestamp::from_millis(through), now + MAX_CLOCK_SKEW);
     }
 
     db.batches.put((agent, lane, batch.number), row);
@@ -143,7 +143,7 @@ fn rows(
     let mut accepted = Vec::with_capacity(batch.rows.len());
     for row in &batch.rows {
         let found =
-            validator.row(row).ok().and_then(|it| Some((monitor_of(&it.row.monitor_id)?, it)));
+            validator.validate_row(row).ok().and_then(|it| Some((monitor_of(&it.row.monitor_id)?, it)));
         let Some((monitor, AcceptedRow { row, outcome, report })) = found else {
             count.refuse(cast, &row.monitor_id, row.revision);
             continue;
@@ -155,7 +155,7 @@ fn rows(
     }
 
     for missed in &batch.missed {
-        let found = validator.missed(missed).ok();
+        let found = validator.validate_missed(missed).ok();
         match found.and_then(|it| Some((monitor_of(&it.range.monitor_id)?, it))) {
             Some((monitor, it)) => {
                 reports.add((monitor, region, it.range.revision), agent, it.report);
@@ -200,7 +200,7 @@ fn note_ability(
 ) {
     if let Some(SlotReport::Check(check)) = report
         && db.able.get(&place).is_none_or(|first| check.started_at < *first)
-        && shows_ability(check.outcome, check.reason.as_deref()) == Some(true)
+        && can_check_target(check.outcome, check.reason.as_deref()) == Some(true)
     {
         db.able.put(place, check.started_at);
     }
@@ -245,22 +245,22 @@ fn seen(
     outcome: Outcome,
     dated: bool,
 ) -> (StoredResult, u128) {
-    let index = u32::try_from(row.burst_index).unwrap_or(0);
+    let index = u32::try_from(row.confirmation_index).unwrap_or(0);
     let seen = StoredResult {
         monitor,
         region,
         agent,
         revision: row.revision,
         slot: row.slot,
-        confirmation: (index > 0).then(|| (row.burst_id.as_u128(), index)),
-        started_at: row.started_us.div_euclid(Micros::from_millis(1)),
-        ended_at: row.ended_us.div_euclid(Micros::from_millis(1)),
+        confirmation: (index > 0).then(|| (row.confirmation_id.as_u128(), index)),
+        started_at: row.started.div_euclid(Micros::from_millis(1)),
+        ended_at: row.ended.div_euclid(Micros::from_millis(1)),
         outcome,
         reason: row.reason.clone().unwrap_or_default(),
         dated,
         late: false,
     };
-    (seen, row.burst_id.as_u128())
+    (seen, row.confirmation_id.as_u128())
 }
 
 /// Updates the latest check for the result's monitor and region. Returns `true` if the result is
@@ -284,6 +284,6 @@ fn note_newest(db: &mut Database, seen: &StoredResult, undated: bool) -> bool {
     });
     let started_at = Timestamp::from_millis(seen.started_at);
     let started_at = known.map_or(started_at, |known| known.started_at.max(started_at));
-    db.newest.put(place, (seen.revision, Newest { slot, started_at }));
+    db.newest.put(place, (seen.revision, LatestCheck { slot, started_at }));
     newer
 }

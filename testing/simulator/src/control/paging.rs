@@ -4,14 +4,14 @@ use super::database::{Database, IncidentId, IncidentRow};
 use super::incidents::{id_of, number_of, platform_incidents};
 use super::{confirmations, evaluation, trust};
 use crate::world::cast::{Cast, MonitorIndex};
-use hyperverge_control_core::correlation::{SILENT, Scope, Verdict};
+use hyperverge_control_core::correlation::{AGENT_OFFLINE, Scope, Verdict};
 use hyperverge_control_core::ids;
 use hyperverge_control_core::ids::{GroupId, MonitorId};
 use hyperverge_control_core::incident::Incident;
 use hyperverge_control_core::paging::{
-    AffectedMonitors, Cause, ChannelTarget, Input, LastDown, MonitorFacts, Neighbours,
-    PagingSnapshot, ParentFacts, RECENT_WARNING_MS, Reception, RecipientResolver, StoredGroup,
-    Waiting, WaitingIntent, causes_to_count, is_about_certificate, population,
+    AffectedMonitors, Cause, ChannelTarget, Input, LastOutage, MonitorFacts, MonitorPopulation,
+    PagingSnapshot, ParentFacts, RECENT_WARNING_WINDOW, AlertDeliveryStatus, RecipientResolver, StoredGroup,
+    PendingIntent, QueuedIntent, causes_to_count, is_certificate_related, count_population,
 };
 use hyperverge_control_core::subject::SubjectKind;
 use hyperverge_control_core::time::Timestamp;
@@ -49,7 +49,7 @@ pub(super) fn snapshot(db: &Database, cast: &Cast, now: Timestamp) -> PagingSnap
     let open = db.open.iter().map(|(_, id)| *id);
     let down = open.filter(|id| {
         let is_recent = |it: &IncidentRow| {
-            it.verdict == Verdict::Degraded && it.started_at > now - RECENT_WARNING_MS
+            it.verdict == Verdict::Degraded && it.started_at > now - RECENT_WARNING_WINDOW
         };
         let row = db.incidents.get(id).filter(|it| monitor_of(it).is_some());
         row.is_some_and(|it| it.verdict == Verdict::Down || is_recent(it))
@@ -68,9 +68,9 @@ pub(super) fn snapshot(db: &Database, cast: &Cast, now: Timestamp) -> PagingSnap
     let intents = db.unsettled.iter().filter_map(|((incident, event), ())| {
         let intent = db.intents.get(&(*incident, *event))?;
         let (kind, due_at, quiet) = (intent.kind, intent.due_at, intent.quiet);
-        Some(WaitingIntent {
+        Some(QueuedIntent {
             incident_id: id_of(*incident),
-            waiting: Waiting { event_number: *event, kind, due_at, quiet },
+            pending: PendingIntent { event_number: *event, kind, due_at, is_low_priority: quiet },
             suppression_reason: intent.suppressed.clone(),
         })
     });
@@ -96,16 +96,16 @@ pub(super) fn snapshot(db: &Database, cast: &Cast, now: Timestamp) -> PagingSnap
     let waits_alone = waiting.iter().filter_map(|id| db.incidents.get(id)).any(alone);
     PagingSnapshot {
         parents: parents.collect(),
-        receptions: rows().map(|(id, _)| (id_of(id), reception(db, id))).collect(),
-        regions_healthy: match waits_alone {
-            true => trust::fleet(db, cast).regions_healthy(now),
+        delivery_statuses: rows().map(|(id, _)| (id_of(id), reception(db, id))).collect(),
+        region_last_healthy_at: match waits_alone {
+            true => trust::fleet(db, cast).last_healthy_by_region(now),
             false => BTreeMap::new(),
         },
-        silent_regions: silent_regions(db, cast),
+        offline_regions: silent_regions(db, cast),
         affected: affected(db, cast, &waiting),
         objectives: BTreeMap::new(),
         upgraded_at: None,
-        covered: BTreeSet::new(),
+        fully_suppressed: BTreeSet::new(),
         suppressions: cast.suppressions.clone(),
         intents: intents.collect(),
         incidents,
@@ -119,7 +119,7 @@ fn add_certificates(
     incidents: &BTreeMap<ids::IncidentId, Incident>,
     monitors: &mut BTreeMap<MonitorId, MonitorFacts>,
 ) {
-    for incident in incidents.values().filter(|incident| is_about_certificate(incident)) {
+    for incident in incidents.values().filter(|incident| is_certificate_related(incident)) {
         let monitor = incident.monitor_id().and_then(|id| {
             let index = *cast.monitor_by_id.get(&id)?;
             Some((monitors.get_mut(&id)?, index))
@@ -144,13 +144,13 @@ pub(super) fn facts(
         // Recompute the verdict if a notification is pending, because the stored verdict may be
         // stale.
         verdict: match waits {
-            true => evaluation::watched(db, cast, monitor).present_verdict(now),
+            true => evaluation::watched(db, cast, monitor).current_verdict(now),
             false => stored().unwrap_or(Verdict::Unknown),
         },
         recovered_at: db.monitor_states.get(&monitor).and_then(|state| state.recovered_at),
         revised_at: revised.filter(|it| it.number > 1).map(|it| it.created_at),
-        is_in_doubt: db.recent.get(&monitor).is_some_and(|recent| recent.is_in_doubt()),
-        failed_at: waits.then(|| evaluation::watched(db, cast, monitor).failed_at(now)).flatten(),
+        is_intermittent: db.recent.get(&monitor).is_some_and(|recent| recent.is_rate_suspected()),
+        failed_at: waits.then(|| evaluation::watched(db, cast, monitor).quorum_failed_at(now)).flatten(),
         addresses: [cast.monitors[monitor].monitor.address.clone()].into(),
         certificate: None,
         output: None,
@@ -169,12 +169,12 @@ fn parent(
         verdict: state.verdict,
         since: state.since,
         confirmation: confirmation.map(|confirmation| confirmations::last(confirmation, now)),
-        down: last_down(db, monitor),
-        seen_at: evaluation::watched(db, cast, monitor).seen_healthy_at(now),
+        last_outage: last_down(db, monitor),
+        last_healthy_at: evaluation::watched(db, cast, monitor).last_healthy_at(now),
     })
 }
 
-fn last_down(db: &Database, monitor: MonitorIndex) -> Option<LastDown> {
+fn last_down(db: &Database, monitor: MonitorIndex) -> Option<LastOutage> {
     let rows = db.incidents.iter().map(|(_, row)| row);
     let of_it = rows.filter(|row| row.subject == (SubjectKind::Monitor, monitor));
     let mut down = of_it.filter(|row| row.verdict == Verdict::Down || row.paged).peekable();
@@ -186,7 +186,7 @@ fn last_down(db: &Database, monitor: MonitorIndex) -> Option<LastDown> {
         pages_now |= row.resolved_at.is_none() && row.verdict == Verdict::Down;
         over_at = over_at.max(row.resolved_at);
     }
-    Some(LastDown { pages_now, over_at: if open { None } else { over_at } })
+    Some(LastOutage { is_ongoing: pages_now, resolved_at: if open { None } else { over_at } })
 }
 
 /// Counts the monitors that share each possible common cause of the candidate incidents.
@@ -208,14 +208,14 @@ pub(super) fn count_neighbours(
         let watched = seats.filter(|region| db.current.contains(&(index, **region)));
         (monitor.id, watched.map(|region| cast.regions[*region].name.clone()).collect())
     });
-    let neighbours = Neighbours {
-        weight: None,
-        healthy: trust::fleet(db, cast).seen_healthy(now),
+    let neighbours = MonitorPopulation {
+        sample_weight: None,
+        last_healthy_at: trust::fleet(db, cast).last_healthy_by_monitor(now),
         addresses: monitors().map(|(_, it)| (it.id, [it.monitor.address.clone()].into())).collect(),
         regions: regions.collect(),
     };
     let failing = snapshot.incidents.values().filter_map(Incident::monitor_id).collect();
-    population(&wanted, &neighbours, &failing)
+    count_population(&wanted, &neighbours, &failing)
 }
 
 pub(super) fn recipients(cast: &Cast) -> RecipientResolver {
@@ -223,26 +223,26 @@ pub(super) fn recipients(cast: &Cast) -> RecipientResolver {
         let (name, is_default) = (name.clone(), index == 0);
         (
             id_of(index as u64),
-            ChannelTarget { name, is_default, is_read: true, ..ChannelTarget::default() },
+            ChannelTarget { name, is_default, is_human_facing: true, ..ChannelTarget::default() },
         )
     });
     RecipientResolver {
         channels: channels.collect(),
         routes: cast.routes.clone(),
-        at: Timestamp::UNIX_EPOCH,
+        evaluated_at: Timestamp::UNIX_EPOCH,
     }
 }
 
 /// Returns an incident's delivery status. Simulated receivers accept every message immediately.
-fn reception(db: &Database, incident: IncidentId) -> Reception {
+fn reception(db: &Database, incident: IncidentId) -> AlertDeliveryStatus {
     match db.held.range((incident, 0)..=(incident, usize::MAX)).next() {
-        Some(_) => Reception::Accepted,
-        None => Reception::Failed,
+        Some(_) => AlertDeliveryStatus::Accepted,
+        None => AlertDeliveryStatus::Failed,
     }
 }
 
 fn silent_regions(db: &Database, cast: &Cast) -> BTreeSet<String> {
-    let silent = platform_incidents(db).filter(|(_, cause)| cause.is_some_and(|it| it == SILENT));
+    let silent = platform_incidents(db).filter(|(_, cause)| cause.is_some_and(|it| it == AGENT_OFFLINE));
     let regions = silent.filter(|((kind, _), _)| *kind == SubjectKind::Region);
     regions.map(|((_, region), _)| cast.regions[region].name.clone()).collect()
 }
@@ -257,7 +257,7 @@ pub(super) fn affected(
     let offline = rows.filter(|(_, row)| {
         monitor_of(row).is_none()
             && row.scope == Scope::Global
-            && row.cause.as_deref() == Some(SILENT)
+            && row.cause.as_deref() == Some(AGENT_OFFLINE)
     });
 
     let of = |(id, row): (IncidentId, &IncidentRow)| {
@@ -266,7 +266,7 @@ pub(super) fn affected(
             let state = db.monitor_states.get(&index);
             (&*monitor.spec, state.map_or(Verdict::Unknown, |state| state.verdict))
         });
-        (id_of(id), AffectedMonitors::of(region.unwrap_or_default(), monitors))
+        (id_of(id), AffectedMonitors::for_region(region.unwrap_or_default(), monitors))
     };
     offline.map(of).collect()
 }

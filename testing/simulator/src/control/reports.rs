@@ -5,7 +5,7 @@ use super::database::Database;
 use super::note::Note;
 use super::{confirmations, evaluation};
 use crate::world::cast::{AgentIndex, Cast, MonitorIndex, RegionIndex};
-use hyperverge_control_core::correlation::{Newest, SlotReport};
+use hyperverge_control_core::correlation::{LatestCheck, SlotReport};
 use hyperverge_control_core::evaluation::RegionReports;
 use hyperverge_control_core::time::Timestamp;
 use std::collections::{BTreeMap, BTreeSet};
@@ -21,7 +21,7 @@ pub struct GroupReports {
     /// agent.
     eventful: BTreeMap<(RegionIndex, MonitorIndex), AgentIndex>,
     /// The latest checks stored before this transaction. Each entry is loaded only once.
-    newest: BTreeMap<Question, Newest>,
+    newest: BTreeMap<Question, LatestCheck>,
     asked: BTreeSet<(RegionIndex, MonitorIndex)>,
 }
 
@@ -34,7 +34,7 @@ impl GroupReports {
         report: Option<SlotReport>,
     ) {
         let Some(report) = report else { return };
-        if !report.is_plain() {
+        if !report.is_routine() {
             self.eventful.insert((region, monitor), agent);
         }
         self.by_question.entry((region, monitor, revision)).or_default().push(report);
@@ -91,7 +91,7 @@ impl GroupReports {
             Some(RegionReports {
                 region_id: cast.regions[*region].id,
                 reports: self.by_question.remove(&question)?,
-                newest_before: self.newest.get(&question).copied(),
+                previous_check: self.newest.get(&question).copied(),
                 failing_agent: agent.map(|agent| cast.agents[*agent].name.clone()),
             })
         });
@@ -103,6 +103,6 @@ impl GroupReports {
 fn is_unsteady(db: &Database, monitor: MonitorIndex, region: RegionIndex) -> bool {
     let state = db.monitor_states.get(&monitor);
     state.is_some_and(|state| !state.is_steady())
-        || db.recent.get(&monitor).is_some_and(|recent| recent.is_watched())
+        || db.recent.get(&monitor).is_some_and(|recent| recent.is_tracking())
         || db.region_states.get(&(monitor, region)).is_some()
 }

@@ -202,7 +202,7 @@ impl Control {
                 let since = self.replicas[replica].listening.map_or(clock, |(since, _)| since);
                 if self.decides
                     && Settings::default()
-                        .may_judge(Timestamp::from_millis(since), Timestamp::from_millis(clock))
+                        .grace_period_elapsed(Timestamp::from_millis(since), Timestamp::from_millis(clock))
                 {
                     outcome.next.push(Work::Stale { fence });
                 } else {

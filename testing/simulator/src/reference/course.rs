@@ -13,7 +13,7 @@ use crate::world::cast::{CastMonitor, MonitorIndex};
 use crate::world::truth::{Extent, Failure};
 use hyperverge_control_core::correlation::Verdict;
 use hyperverge_control_core::correlation::confirmation::SkipReason;
-use hyperverge_control_core::paging::GROUP_UPDATE_MS;
+use hyperverge_control_core::paging::MIN_GROUP_UPDATE_INTERVAL;
 use serde::Serialize;
 use std::collections::BTreeMap;
 
@@ -115,9 +115,9 @@ impl Course {
         let slower = match why {
             // Either another round covers the failure, or there is nothing to confirm.
             SkipReason::Active
-            | SkipReason::Asked
+            | SkipReason::AlreadyRequested
             | SkipReason::AlreadyDown
-            | SkipReason::NothingToAsk => false,
+            | SkipReason::NothingToConfirm => false,
             _ => true,
         };
         if slower {
@@ -209,7 +209,7 @@ impl Course {
         let mut due =
             found + at.cast.group_wait + NOTIFYING_MS + TRANSACTIONS * at.cast.transaction;
         if notified.tells_of_others(due) {
-            due += GROUP_UPDATE_MS.as_millis();
+            due += MIN_GROUP_UPDATE_INTERVAL.as_millis();
         } else if watched.seats.len() == 1 {
             due += ONLY_REGION_MS;
         }
@@ -232,7 +232,7 @@ impl Course {
         let others = at.truth.extents.iter().filter(|it| it.fault != extent.fault);
         let mixed = others.filter(|it| it.monitors.contains(&monitor)).any(|it| {
             it.from < until
-                && it.until > extent.from - watched.thresholds.stale_after_ms.as_millis() - slowly
+                && it.until > extent.from - watched.thresholds.stale_after.as_millis() - slowly
         });
         let long = extent.until >= until && extent.from >= STARTED_MS;
         !mixed

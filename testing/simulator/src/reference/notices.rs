@@ -8,7 +8,7 @@ use crate::world::cast::MonitorIndex;
 use hyperverge_control_core::correlation::Verdict;
 use hyperverge_control_core::incident::EventKind;
 use hyperverge_control_core::notification::NoticeKind;
-use hyperverge_control_core::paging::GROUP_UPDATE_MS;
+use hyperverge_control_core::paging::MIN_GROUP_UPDATE_INTERVAL;
 use hyperverge_control_core::subject::SubjectKind;
 use hyperverge_protocol::monitor::Flap;
 use std::collections::{BTreeMap, BTreeSet};
@@ -227,7 +227,7 @@ impl Notices {
     /// Returns `true` if an outage alert was sent in the minute before `deadline`. Related
     /// incidents are delayed until that minute has passed.
     pub(super) fn tells_of_others(&self, due: i64) -> bool {
-        self.down_at.iter().any(|at| (due - GROUP_UPDATE_MS.as_millis()..=due).contains(at))
+        self.down_at.iter().any(|at| (due - MIN_GROUP_UPDATE_INTERVAL.as_millis()..=due).contains(at))
     }
 
     /// Returns `true` if the monitor's incident that was open at `down_at` was announced by

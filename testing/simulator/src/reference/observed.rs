@@ -165,7 +165,7 @@ impl Observed {
 
         let policy = &at.cast.monitors[seen.monitor].thresholds;
         if let Some(newest) = place.newest_at.filter(|newest| seen.started_at <= *newest) {
-            if newest - seen.started_at <= policy.stale_after_ms.as_millis() {
+            if newest - seen.started_at <= policy.stale_after.as_millis() {
                 place.comes_late(at, seen, fails, newest);
             }
             return;
@@ -173,7 +173,7 @@ impl Observed {
 
         let before = place.newest_at.replace(seen.started_at);
         let gap = place.newest.map_or(0, |newest| seen.started_at - newest);
-        if gap > policy.stale_after_ms.as_millis() {
+        if gap > policy.stale_after.as_millis() {
             let newest_at = place.newest_at;
             let slot = place.slot;
             *place = Sightings { slot, newest_at, other_at: before, ..Sightings::default() };
@@ -238,7 +238,7 @@ impl Observed {
             let fresh = match age {
                 Age::Any => place.newest.is_some(),
                 Age::Within(slack) => {
-                    place.is_fresh(watched.thresholds.stale_after_ms.as_millis() + slack, clock)
+                    place.is_fresh(watched.thresholds.stale_after.as_millis() + slack, clock)
                 }
             };
             place.down && fresh && !is_distrusted(at, monitor, **region)
@@ -251,11 +251,11 @@ impl Observed {
     pub(super) fn is_current(&self, at: &At<'_>, monitor: MonitorIndex, region: usize) -> bool {
         let place = &self.by_place[monitor][region];
         let db = &at.control.db;
-        let stale = at.cast.monitors[monitor].thresholds.stale_after_ms;
+        let stale = at.cast.monitors[monitor].thresholds.stale_after;
         let clock = at.control.clock(at.now);
         db.current.get(&(monitor, region)).is_some_and(|current| {
             let complete = db.complete.get(&current.agent).copied();
-            let begun = current.slots.due(current.first_slot);
+            let begun = current.slots.due_at(current.first_slot);
             current.agent == place.agent
                 && complete.is_some_and(|through| {
                     through >= begun
@@ -308,7 +308,7 @@ impl Observed {
         let (mut others_looked, mut others_failed) = (0, 0);
         for (monitor, places) in self.by_place.iter().enumerate() {
             let watched = &at.cast.monitors[monitor];
-            let stale = watched.thresholds.stale_after_ms - TimeDelta::from_millis(SLACK_MS / 2);
+            let stale = watched.thresholds.stale_after - TimeDelta::from_millis(SLACK_MS / 2);
             let others: Vec<&Sightings> = watched
                 .seats
                 .iter()

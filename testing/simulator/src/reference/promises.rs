@@ -9,9 +9,9 @@ use crate::control::database::IncidentId;
 use crate::control::note::SentNotice;
 use crate::world::cast::{Cast, MonitorIndex};
 use hyperverge_control_core::correlation::Verdict;
-use hyperverge_control_core::incident::{NO_DATA_AFTER_MS, UNCONFIRMED_AFTER_MS};
+use hyperverge_control_core::incident::{NO_DATA_AFTER, UNCONFIRMED_AFTER};
 use hyperverge_control_core::notification::NoticeKind;
-use hyperverge_control_core::paging::GROUP_UPDATE_MS;
+use hyperverge_control_core::paging::MIN_GROUP_UPDATE_INTERVAL;
 use hyperverge_control_core::subject::SubjectKind;
 use std::collections::BTreeMap;
 
@@ -80,7 +80,7 @@ impl Promises {
         for channel in &sent.channels {
             let before = self.heard.insert((sent.incident, *channel), at.now);
             let soon =
-                before.filter(|before| at.now - before < GROUP_UPDATE_MS.as_millis() - DECIDING_MS);
+                before.filter(|before| at.now - before < MIN_GROUP_UPDATE_INTERVAL.as_millis() - DECIDING_MS);
             // An update that announces more failing monitors is not a repeat.
             let soon = soon.filter(|_| sent.kind == NoticeKind::Opened || begins.is_empty());
             if let Some(before) = soon.filter(|before| returned.is_none_or(|it| it < *before)) {
@@ -123,12 +123,12 @@ impl Promises {
             let slack = SLACK_MS + watched.interval + watched.timeout + at.cast.group_wait;
             let since = &mut self.since[monitor];
             let silent =
-                lasts(&mut since.unknown, unknown, at.now, NO_DATA_AFTER_MS.as_millis() + slack);
+                lasts(&mut since.unknown, unknown, at.now, NO_DATA_AFTER.as_millis() + slack);
             let unconfirmed = lasts(
                 &mut since.failing,
                 failing,
                 at.now,
-                UNCONFIRMED_AFTER_MS.as_millis() + slack,
+                UNCONFIRMED_AFTER.as_millis() + slack,
             );
 
             let name = watched.name();

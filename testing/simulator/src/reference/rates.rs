@@ -20,7 +20,7 @@ pub(super) fn has_rate(at: &At<'_>, monitor: MonitorIndex) -> bool {
 }
 
 fn claims_rate(at: &At<'_>, monitor: MonitorIndex) -> bool {
-    at.control.db.recent.get(&monitor).is_some_and(|recent| recent.present().is_some())
+    at.control.db.recent.get(&monitor).is_some_and(|recent| recent.active_rate().is_some())
 }
 
 /// Returns `true` if the monitor may have failed intermittently by `now`. This includes slow
@@ -42,7 +42,7 @@ pub(super) fn any_may_last(at: &At<'_>) -> bool {
     at.control.db.recent.iter().any(|(monitor, recent)| {
         let watched = &at.cast.monitors[*monitor];
         let regions = i64::try_from(watched.seats.len()).unwrap_or(i64::MAX);
-        (has_rate(at, *monitor) || recent.is_in_doubt())
+        (has_rate(at, *monitor) || recent.is_rate_suspected())
             && (at.now - rests_from) / watched.interval * regions < ENDED_AFTER
     })
 }

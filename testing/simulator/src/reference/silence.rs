@@ -48,7 +48,7 @@ impl Silence {
     /// Returns a violation if too few regions have reported recently for the monitor to be up.
     pub(super) fn came_up(&self, at: &At<'_>, monitor: MonitorIndex) -> Option<String> {
         let watched = &at.cast.monitors[monitor];
-        let patience = watched.thresholds.stale_after_ms + TimeDelta::from_millis(SLACK_MS);
+        let patience = watched.thresholds.stale_after + TimeDelta::from_millis(SLACK_MS);
         // Use the smaller age, because the control plane only has its own clock, which may have
         // been set back.
         let clock = at.control.clock(at.now);

@@ -44,7 +44,7 @@ impl Case {
         let mut control = Control::new(&cast, true);
         for (monitor, watched) in cast.monitors.iter().enumerate() {
             for region in 0..3 {
-                let slots = Slots::spread(
+                let slots = Slots::staggered(
                     watched.id,
                     TimeDelta::from_secs(10),
                     u32::try_from(region).unwrap(),
@@ -426,7 +426,7 @@ fn what_is_found_late_or_never() {
     // The fast deadline still applies if another round is active, but not if a limit prevented
     // confirmation.
     found(Some(SkipReason::Active)).breaks("was down 12000 ms later");
-    let slowly = found(Some(SkipReason::HostCap));
+    let slowly = found(Some(SkipReason::HostLimit));
     assert_eq!((slowly.reference.judged.tightly, slowly.reference.judged.slowly), (0, 1));
     assert!(!slowly.reference.violations.iter().any(|what| what.contains("ms later")));
 }

@@ -169,7 +169,7 @@ impl<'a> Past<'a> {
         let meets = |gap: &Range<i64>| gap.start < now + recovery && now - recovery < gap.end;
         let has_gap = self.gaps[region].iter().any(meets);
         let lag =
-            if has_gap { recovery + policy.stale_after_ms.as_millis() } else { 2 * self.interval };
+            if has_gap { recovery + policy.stale_after.as_millis() } else { 2 * self.interval };
         let first_check = at.control.db.able.get(&(monitor, region));
         fails(now - lag, now + STEP_MS)
             || (fails(now - recovery, now)

@@ -121,7 +121,7 @@ fn verdicts(world: &World) -> Vec<VerdictLine> {
             to: to.to_string(),
             scope: scope.map(|scope| scope.to_string()),
             since_ms: since - EPOCH_MS,
-            vote: evaluation.arithmetic(),
+            vote: evaluation.describe_votes(),
         }),
         _ => None,
     });

@@ -140,7 +140,7 @@ fn check_routes(scenario: &Scenario, problems: &mut Problems) {
     let channels: BTreeSet<&str> = scenario.channels.iter().map(String::as_str).collect();
     for (index, route) in scenario.routes.iter().enumerate() {
         let place = format!("routes[{index}]");
-        for own in route.check() {
+        for own in route.validate() {
             problems.add(FieldProblem::new(format!("{place}.{}", own.field), own.rule));
         }
         let mut before = scenario.routes[..index].iter();
@@ -172,7 +172,7 @@ fn check_suppressions(scenario: &Scenario, problems: &mut Problems) {
         // Validate both kinds as maintenance windows, because scenarios use the `name` field for
         // both.
         for own in suppression(SuppressionKind::Maintenance, entry, SuppressionId::nil())
-            .check(Timestamp::UNIX_EPOCH)
+            .validate(Timestamp::UNIX_EPOCH)
         {
             let (field, rule) = match own.field.as_str() {
                 "ends_at" => ("for", "must be above 0".to_owned()),

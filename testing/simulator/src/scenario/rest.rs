@@ -9,7 +9,7 @@ use super::faults::STEP_MS;
 use super::{Fault, FaultKind, Scenario, Side, ms};
 use crate::world::cast::{Cast, CastMonitor, MonitorIndex};
 use crate::world::truth::{Extent, Truth, regions_of};
-use hyperverge_control_core::vantage::MIN_DISTRUST_MS;
+use hyperverge_control_core::vantage::MIN_DISTRUST;
 use hyperverge_protocol::monitor::Flap;
 
 /// Default settle time, in milliseconds.
@@ -46,8 +46,8 @@ fn least_of(scenario: &Scenario) -> Least {
     let ours = truth.extents.iter().any(is_felt);
     let mut least = match (ours, scenario.changes.is_empty()) {
         (true, _) => Least {
-            time: MIN_DISTRUST_MS.as_millis(),
-            why: format!("an agent stays distrusted for {MIN_DISTRUST_MS} ms"),
+            time: MIN_DISTRUST.as_millis(),
+            why: format!("an agent stays distrusted for {MIN_DISTRUST} ms"),
         },
         (false, false) => {
             Least { time: SLACK_MS, why: "agents must get the monitors that changed".to_owned() }
@@ -99,7 +99,7 @@ fn of_monitor(
 
     let policy = &watched.monitor.spec.policy;
     let recovered = i64::from(watched.thresholds.recover_after) * watched.interval;
-    if may_flap(truth, &failing, &policy.flap, watched.thresholds.stale_after_ms.as_millis()) {
+    if may_flap(truth, &failing, &policy.flap, watched.thresholds.stale_after.as_millis()) {
         (
             recovered.saturating_add(ms(policy.flap.settle)),
             "`recover_after` checks and `flap.settle`",

@@ -9,7 +9,7 @@ use super::{Fault, FaultKind, File, Monitor, Scenario, Side, ms, rest, rests_fro
 use crate::world::cast::{Cast, MonitorIndex};
 use crate::world::truth::{Extent, Truth, is_named};
 use hyperverge_control_core::correlation::{Scope, Verdict};
-use hyperverge_control_core::notification::route::{Facts, Match};
+use hyperverge_control_core::notification::route::{IncidentAttributes, RouteMatcher};
 use hyperverge_control_core::severity::Severity;
 use hyperverge_control_core::subject::SubjectKind;
 use hyperverge_protocol::duration::Span;
@@ -196,8 +196,8 @@ fn why_not(fault: &Fault, monitor: &Monitor) -> String {
 }
 
 /// Describes an outage of `monitor`, for testing whether routes and suppressions match it.
-fn facts(monitor: &Monitor) -> Facts {
-    Facts {
+fn facts(monitor: &Monitor) -> IncidentAttributes {
+    IncidentAttributes {
         subject: SubjectKind::Monitor,
         name: monitor.name().to_owned(),
         labels: monitor.spec.labels.clone(),
@@ -210,7 +210,7 @@ fn facts(monitor: &Monitor) -> Facts {
 fn check_routes(scenario: &Scenario, problems: &mut Problems) {
     for (index, route) in scenario.routes.iter().enumerate() {
         let place = format!("routes[{index}].match");
-        let wanted = &route.matches;
+        let wanted = &route.matcher;
         if wanted.labels.is_empty() {
             continue;
         }
@@ -218,7 +218,7 @@ fn check_routes(scenario: &Scenario, problems: &mut Problems) {
         let rule = "must name `monitor` beside `labels`: agents and regions have none";
         problems.unless(monitors, format!("{place}.subject"), rule);
 
-        let labelled = Match { labels: wanted.labels.clone(), ..Match::default() };
+        let labelled = RouteMatcher { labels: wanted.labels.clone(), ..RouteMatcher::default() };
         let takes = |it: &Monitor| labelled.mismatches(&facts(it)).is_empty();
         let rule = "must be labels of a monitor: none has all of them";
         problems.unless(scenario.monitors.iter().any(takes), format!("{place}.labels"), rule);
@@ -229,7 +229,7 @@ fn check_suppressions(scenario: &Scenario, problems: &mut Problems) {
     for (place, entry) in scenario.suppressions() {
         let begins = ms(entry.at) < scenario.duration;
         problems.unless(begins, format!("{place}.at"), "must be before the run ends");
-        let takes = |it: &Monitor| entry.matchers.take(&facts(it));
+        let takes = |it: &Monitor| entry.matchers.matches_incident(&facts(it));
         let rule = "must take a monitor: none matches all that they say";
         problems.unless(scenario.monitors.iter().any(takes), format!("{place}.matchers"), rule);
     }

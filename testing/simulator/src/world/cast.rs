@@ -4,12 +4,12 @@
 use crate::control::EPOCH_MS;
 use crate::random::{Random, Stream};
 use crate::scenario::{Monitor, Scenario, SuppressionEntry, ms};
-use hyperverge_control_core::assignment::seat_names;
+use hyperverge_control_core::assignment::voting_region_names;
 use hyperverge_control_core::correlation::Thresholds;
 use hyperverge_control_core::ids::{MonitorId, RegionId, SuppressionId};
 use hyperverge_control_core::notification::route::Route;
 use hyperverge_control_core::notification::suppression::{Suppression, SuppressionKind};
-use hyperverge_control_core::paging::network_of;
+use hyperverge_control_core::paging::network_prefix;
 use hyperverge_control_core::time::Timestamp;
 use hyperverge_protocol::monitor::MonitorSpec;
 use std::collections::BTreeMap;
@@ -86,7 +86,7 @@ pub struct CastMonitor {
 impl CastMonitor {
     /// Returns the network that contains the target's IP address.
     pub fn network(&self) -> Option<String> {
-        network_of(&self.monitor.address)
+        network_prefix(&self.monitor.address)
     }
 
     /// Returns the monitor's name.
@@ -189,7 +189,7 @@ pub(crate) fn suppression(
 fn cast(monitor: &Monitor, regions: &[CastRegion], id: MonitorId) -> CastMonitor {
     let spec = &monitor.spec;
     let named = spec.regions.iter().map(String::as_str);
-    let names = seat_names(named, regions.iter().map(|region| region.name.as_str()));
+    let names = voting_region_names(named, regions.iter().map(|region| region.name.as_str()));
     let index = |name: &String| regions.iter().position(|region| region.name == *name);
     let seats: Vec<RegionIndex> = names.iter().filter_map(index).collect();
     let needed = spec.policy.quorum.votes(u32::try_from(seats.len()).unwrap_or(u32::MAX));
@@ -197,7 +197,7 @@ fn cast(monitor: &Monitor, regions: &[CastRegion], id: MonitorId) -> CastMonitor
 
     CastMonitor {
         id,
-        thresholds: Thresholds::of(spec),
+        thresholds: Thresholds::from_spec(spec),
         seats,
         needed: needed as usize,
         interval: ms(spec.interval),

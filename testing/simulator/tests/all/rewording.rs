@@ -10,8 +10,8 @@ use hyperverge_control_core::assignment::Slots;
 use hyperverge_control_core::correlation::{
     CheckReport, MonitorRegion, RegionAssignment, SlotReport, StreakCounter, Thresholds, view,
 };
-use hyperverge_control_core::failure_rate::{RateRule, RecentChecks};
-use hyperverge_control_core::notification::{NoticeRegion, seen_by};
+use hyperverge_control_core::failure_rate::{FailureRateRule, RecentChecks};
+use hyperverge_control_core::notification::{NoticeRegion, summarise_cause};
 use hyperverge_control_core::results::{AssignedSlots, RowValidator};
 use hyperverge_protocol::failure::{Context, FailureMessage, Observed, SlowPhase};
 use hyperverge_protocol::monitor::MonitorSpec;
@@ -101,7 +101,7 @@ fn ingest(row: &ResultRow, slot: i64) -> CheckReport {
     let assigned =
         AssignedSlots { monitor_id: MONITOR, revision: 1, slots, first_slot: 0, last_slot: None };
     let validator = RowValidator::new([assigned], BTreeMap::new(), None, slot_start(2));
-    let Some(SlotReport::Check(check)) = validator.row(row).unwrap().report else {
+    let Some(SlotReport::Check(check)) = validator.validate_row(row).unwrap().report else {
         unreachable!("a dated row always has a check report");
     };
     CheckReport { slot, started_at: slot_start(slot), ..check }
@@ -109,30 +109,30 @@ fn ingest(row: &ResultRow, slot: i64) -> CheckReport {
 
 /// Returns the cause that an alert shows once a region has reported the row three times.
 fn alert_cause(row: &ResultRow) -> String {
-    let mut counter = StreakCounter::new(1, Thresholds::of(&spec()), None, None);
+    let mut counter = StreakCounter::new(1, Thresholds::from_spec(&spec()), None, None);
     for slot in 1..=3 {
-        counter.step(&SlotReport::Check(ingest(row, slot)), slot_start(slot));
+        counter.record(&SlotReport::Check(ingest(row, slot)), slot_start(slot));
     }
 
     let now = slot_start(3);
     let region = MonitorRegion {
         region: "eu-west".to_owned(),
         region_id: Some(REGION),
-        held: Some(RegionAssignment {
+        assignment: Some(RegionAssignment {
             revision: 1,
             first_slot: 0,
             slots: Slots::new(Timestamp::UNIX_EPOCH, INTERVAL),
-            predecessor_through: None,
+            predecessor_complete_through: None,
             complete_through: Some(now),
             distrusted: false,
         }),
         row: counter.into_row(),
-        differs: None,
-        no_vote: None,
-        rate: None,
+        mismatch: None,
+        vote_exclusion: None,
+        failure_rate: None,
     };
     let state = view(&region, INTERVAL, now);
-    seen_by(state.reason.as_deref(), &[NoticeRegion::from(&state)]).unwrap()
+    summarise_cause(state.reason.as_deref(), &[NoticeRegion::from(&state)]).unwrap()
 }
 
 #[test]
@@ -167,7 +167,7 @@ fn rewording_does_not_change_causes() {
 
 #[test]
 fn rewording_does_not_change_grouping_by_server() {
-    let rule = RateRule::new(&spec(), &[Some(REGION)]).unwrap();
+    let rule = FailureRateRule::new(&spec(), &[Some(REGION)]).unwrap();
     let message = failure_for_response(502, "").with_node("web-3");
 
     for message in [reword(&message), message] {
@@ -182,7 +182,7 @@ fn rewording_does_not_change_grouping_by_server() {
         let mut recent = RecentChecks::default();
         for slot in 1..=240 {
             let row = if slot % 3 == 0 { &failure } else { &success };
-            recent.count(REGION, &ingest(row, slot), &rule);
+            recent.record(REGION, &ingest(row, slot), &rule);
         }
 
         let summary = recent.message().unwrap();

@@ -130,7 +130,7 @@ pub(super) async fn enter(
 ) -> Result<Response, Problem> {
     let (shared, settings) = (&api.shared, api.shared.settings());
     let found = shared.status_pages.get(&shared.store, &settings.server, &name).await?;
-    let Some(made) = found.filter(|made| made.page.admits(visitor.address)) else {
+    let Some(made) = found.filter(|made| made.page.allows_visitor(visitor.address)) else {
         return Ok(nowhere());
     };
 

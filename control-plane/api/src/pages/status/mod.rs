@@ -68,7 +68,7 @@ async fn show(
 
     let (shared, settings) = (&api.shared, api.shared.settings());
     let found = shared.status_pages.get(&shared.store, &settings.server, name).await?;
-    let Some(page) = found.filter(|found| found.page.admits(visitor.address)) else {
+    let Some(page) = found.filter(|found| found.page.allows_visitor(visitor.address)) else {
         return if form == Form::Html { Ok(nowhere()) } else { Err(nothing()) };
     };
     if let Err(refusal) = visitor.admit(&api, page.id, &page.page).await {

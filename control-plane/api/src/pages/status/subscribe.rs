@@ -47,7 +47,7 @@ async fn find(
 ) -> Result<Option<(OrganisationId, StoredPage)>, Problem> {
     let mut tx = api.shared.store.read().await?;
     let found = status_pages::at_address(&mut tx, name).await?;
-    Ok(found.filter(|(_, stored)| stored.page.admits(visitor.address)))
+    Ok(found.filter(|(_, stored)| stored.page.allows_visitor(visitor.address)))
 }
 
 /// Like `find_page`, but also enforces the page's password. The inner error is the response to
@@ -115,7 +115,7 @@ async fn subscribe(
     let refused = |status, why: &str| {
         page(status, "Get updates", &asking(&stored, &typed.address, Some(why)))
     };
-    let Some((kind, address)) = SubscriberKind::read(&typed.address) else {
+    let Some((kind, address)) = SubscriberKind::parse_address(&typed.address) else {
         let why = "This is neither an e-mail address nor a URL.";
         return Ok(refused(StatusCode::UNPROCESSABLE_ENTITY, why));
     };
@@ -187,7 +187,7 @@ async fn confirm(
 ) -> Result<Response, Problem> {
     let found = asked(&api, &visitor, &link).await?;
     let read = found.and_then(|(organisation, stored, asked)| {
-        SubscriberKind::read(&asked.address).map(|read| (organisation, stored, read))
+        SubscriberKind::parse_address(&asked.address).map(|read| (organisation, stored, read))
     });
     let Some((organisation_id, stored, (kind, address))) = read else { return Ok(expired()) };
 

@@ -29,7 +29,7 @@ pub(super) async fn versions(
 
     let connected = fleet.agents.iter().filter(|it| it.takes_part() && !it.capabilities.is_empty());
     let agents: Vec<_> = connected.map(|it| (it.version.clone(), it.at(now))).collect();
-    let monitors: Vec<_> = specs.iter().map(|(id, it)| Monitor::of(*id, 0, &it.spec)).collect();
+    let monitors: Vec<_> = specs.iter().map(|(id, it)| Monitor::from_spec(*id, 0, &it.spec)).collect();
     let input = VersionInput {
         agents: &agents,
         regions: &fleet.regions,
@@ -46,9 +46,9 @@ pub(super) async fn versions(
     };
 
     let items = compare_versions(&input).into_iter().map(|group| types::AgentVersion {
-        cannot_run: named(&group.cannot_run),
-        fails_alone: named(&group.fails_alone),
-        lacks: group.lacks.into_iter().map(str::to_owned).collect(),
+        cannot_run: named(&group.unsupported_monitors),
+        fails_alone: named(&group.exclusive_failures),
+        lacks: group.missing_capabilities.into_iter().map(str::to_owned).collect(),
         version: group.version,
         agents: group.agents,
     });

@@ -13,7 +13,7 @@ use crate::problem::shortened;
 use crate::weight::{self, BYTE_ORDER_MARK};
 use bytes::Bytes;
 use hyperverge_control_base::settings::LimitsSettings;
-use hyperverge_control_core::notification::limits::SUPPRESSION_TEXT_CHARS;
+use hyperverge_control_core::notification::limits::MAX_SUPPRESSION_TEXT_CHARS;
 use hyperverge_protocol::limits::MAX_DEPENDENCIES;
 use serde::Deserialize;
 use serde::de::{Deserializer, Error, SeqAccess, Visitor};
@@ -140,7 +140,7 @@ impl Resource {
         let whole =
             |name| fields.get(name).and_then(|it| serde_json::from_str::<String>(it.get()).ok());
         let bounded =
-            |name: String| name.chars().take(SUPPRESSION_TEXT_CHARS + 1).collect::<String>();
+            |name: String| name.chars().take(MAX_SUPPRESSION_TEXT_CHARS + 1).collect::<String>();
         let (name, renamed_from) =
             (whole("name").map(bounded).unwrap_or_default(), whole("renamed_from").map(bounded));
         let source = if kind == Kind::Secret.as_ref() { fields.get("source") } else { None };

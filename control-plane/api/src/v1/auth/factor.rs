@@ -1,7 +1,7 @@
 //! Verifies two-factor authentication (2FA) codes.
 
 use crate::{Api, Problem};
-use hyperverge_control_core::people::second_factor::recovery_hash;
+use hyperverge_control_core::people::second_factor::hash_recovery_code;
 use hyperverge_control_services::auth::throttle::Origin;
 use hyperverge_control_store::second_factors;
 use hyperverge_control_store::users::User;
@@ -31,9 +31,9 @@ pub(in crate::v1) async fn require(
 
     let attempt = count_code(api, user)?;
     let mut tx = api.shared.store.begin().await?;
-    let is_good = match factor.step(code, hyperverge_control_base::clock::wall_ms()) {
+    let is_good = match factor.verify(code, hyperverge_control_base::clock::wall_ms()) {
         Some(step) => second_factors::used(&mut tx, whose, step).await?,
-        None => second_factors::take_code(&mut tx, whose, recovery_hash(code)).await?,
+        None => second_factors::take_code(&mut tx, whose, hash_recovery_code(code)).await?,
     };
     tx.commit().await?;
 

@@ -9,7 +9,7 @@ use crate::{Api, Problem};
 use axum::Json;
 use axum::extract::State;
 use hyperverge_api_types as types;
-use hyperverge_control_core::backtest::Question;
+use hyperverge_control_core::backtest::BacktestParams;
 use hyperverge_control_core::ids::{MonitorId, OrganisationId};
 use hyperverge_control_core::time::{TimeDelta, Timestamp};
 use hyperverge_control_services::backtest::{BacktestError, backtest};
@@ -59,7 +59,7 @@ pub(super) async fn create(
     let proposed = proposed.value;
     let group_wait = api.shared.settings().correlator.group_wait.as_millis();
     let group_wait_ms = TimeDelta::from_millis(i64::try_from(group_wait).unwrap_or(i64::MAX));
-    let question = Question { proposed, present, from, until, group_wait_ms };
+    let question = BacktestParams { proposed, current: present, from, until, group_wait: group_wait_ms };
 
     let Ok(_permit) = api.shared.backtest_permits.try_acquire() else {
         return Err(Problem::unavailable("too many backtests are running; try again"));
@@ -127,7 +127,7 @@ fn propose(
     }
 
     let mut proposed: Draft<MonitorSpec> = JsonBody(target.to_string().into()).draft()?;
-    proposed.problems = hyperverge_control_core::secrets::named::check_monitor(
+    proposed.problems = hyperverge_control_core::secrets::named::validate_monitor(
         &proposed.value,
         Some(&proposed.value),
         proposed.problems,

@@ -3,27 +3,27 @@
 use crate::Timestamp as ApiTimestamp;
 use hyperverge_api_types as types;
 use hyperverge_control_core::backtest::{
-    Compared, Difference, Outage, Page, Question, Report, count,
+    OutageComparison, Difference, Outage, NotificationRecord, BacktestParams, Report, count_differences,
 };
 use hyperverge_control_core::ids::MonitorId;
 use hyperverge_control_core::time::TimeDelta;
 use hyperverge_protocol::monitor::MonitorSpec;
 
-pub(super) fn view(id: MonitorId, question: &Question, report: Report) -> types::Backtest {
-    let Report { summary, proposed, present, sent, read, unknown, .. } = report;
+pub(super) fn view(id: MonitorId, question: &BacktestParams, report: Report) -> types::Backtest {
+    let Report { summary, proposed, current: present, actual: sent, input_stats: read, caveats: unknown, .. } = report;
     types::Backtest {
-        monitor: types::BacktestMonitor { id: id.as_uuid(), name: question.present.name.clone() },
+        monitor: types::BacktestMonitor { id: id.as_uuid(), name: question.current.name.clone() },
         from: ApiTimestamp::from(question.from),
         to: ApiTimestamp::from(question.until),
         summary,
         proposed: line(&question.proposed, proposed),
-        present: line(&question.present, present),
+        present: line(&question.current, present),
         sent: types::RealOutages {
             paged: paged(&sent),
             outages: sent.into_iter().map(outage).collect(),
         },
-        against_sent: comparison(report.against_sent),
-        against_present: comparison(report.against_present),
+        against_sent: comparison(report.compared_to_actual),
+        against_present: comparison(report.compared_to_current),
         read: types::BacktestInput {
             results: read.results,
             bursts: read.confirmations,
@@ -44,15 +44,15 @@ fn line(spec: &MonitorSpec, outages: Vec<Outage>) -> types::PolicyOutages {
 }
 
 fn paged(outages: &[Outage]) -> usize {
-    outages.iter().filter(|outage| outage.paged_at().is_some()).count()
+    outages.iter().filter(|outage| outage.first_notified_at().is_some()).count()
 }
 
-fn comparison(items: Vec<Compared>) -> types::BacktestComparison {
+fn comparison(items: Vec<OutageComparison>) -> types::BacktestComparison {
     types::BacktestComparison {
-        same: count(&items, Difference::Same),
-        saved: count(&items, Difference::Saved),
-        new: count(&items, Difference::New),
-        missed: count(&items, Difference::Missed),
+        same: count_differences(&items, Difference::Same),
+        saved: count_differences(&items, Difference::Saved),
+        new: count_differences(&items, Difference::New),
+        missed: count_differences(&items, Difference::Missed),
         items: items.into_iter().map(difference).collect(),
     }
 }
@@ -67,12 +67,12 @@ fn outage(outage: Outage) -> types::Outage {
         cause: outage.cause,
         regions: outage.regions,
         summary: outage.summary,
-        pages: outage.pages.into_iter().map(notification).collect(),
+        pages: outage.notifications.into_iter().map(notification).collect(),
         acknowledged: outage.acknowledged,
     }
 }
 
-fn notification(page: Page) -> types::OutageNotification {
+fn notification(page: NotificationRecord) -> types::OutageNotification {
     types::OutageNotification {
         at: ApiTimestamp::from(page.at),
         kind: page.kind.as_str().to_owned(),
@@ -82,14 +82,14 @@ fn notification(page: Page) -> types::OutageNotification {
     }
 }
 
-fn difference(line: Compared) -> types::BacktestDifference {
+fn difference(line: OutageComparison) -> types::BacktestDifference {
     types::BacktestDifference {
         difference: line.difference.into(),
         proposed: line.proposed,
-        other: line.other,
+        other: line.baseline,
         first_failed_at: ApiTimestamp::from(line.first_failed_at),
-        proposed_delay_ms: line.proposed_delay_ms.map(TimeDelta::as_millis),
-        other_delay_ms: line.other_delay_ms.map(TimeDelta::as_millis),
-        why: line.why,
+        proposed_delay_ms: line.proposed_delay.map(TimeDelta::as_millis),
+        other_delay_ms: line.baseline_delay.map(TimeDelta::as_millis),
+        why: line.reason,
     }
 }

@@ -8,7 +8,7 @@ use crate::{Api, Problem, Timestamp as ApiTimestamp};
 use axum::Json;
 use axum::extract::State;
 use hyperverge_control_core::ids::MonitorId;
-use hyperverge_control_core::latency::duration_us;
+use hyperverge_control_core::latency::duration;
 use hyperverge_control_store::{history, results, series};
 use hyperverge_protocol::outcome::Outcome;
 use serde::{Deserialize, Serialize};
@@ -67,9 +67,9 @@ pub(super) async fn checks(
         let checks = found.entry(series.monitor_id).or_default();
         checks.extend(latest.iter().map(|check| BoardCheck {
             region: series.region.clone(),
-            due_at: ApiTimestamp::from(check.row.due_us.to_millis()),
+            due_at: ApiTimestamp::from(check.row.due.to_millis()),
             outcome: history::outcome(check.row.outcome),
-            duration: duration_us(&check.row).as_micros() as f64 / 1e3,
+            duration: duration(&check.row).as_micros() as f64 / 1e3,
         }));
         checks.sort_by_key(|check| Reverse(check.due_at.0));
         checks.truncate(BOARD_CHECKS);

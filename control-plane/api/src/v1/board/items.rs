@@ -59,7 +59,7 @@ impl Surroundings {
         let held = self
             .suppressions
             .iter()
-            .filter(|it| it.matchers.take_monitor(&item.name, &item.labels));
+            .filter(|it| it.matchers.matches_monitor(&item.name, &item.labels));
         let with_group = self.silenced_members.get(&MonitorId::from_uuid(item.id)).copied();
         held.map(|it| it.ends_at).chain(with_group).max().map(ApiTimestamp::from)
     }

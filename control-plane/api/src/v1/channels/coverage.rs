@@ -8,10 +8,10 @@ use hyperverge_api_types as types;
 use hyperverge_control_core::correlation::{Scope, Verdict};
 use hyperverge_control_core::ids::ChannelId;
 use hyperverge_control_core::incident::severity;
-use hyperverge_control_core::notification::route::Facts;
+use hyperverge_control_core::notification::route::IncidentAttributes;
 use hyperverge_control_core::subject::SubjectKind;
 use hyperverge_control_core::time::Timestamp;
-use hyperverge_control_core::watchdog::LATE_MS;
+use hyperverge_control_core::watchdog::STALL_THRESHOLD;
 use hyperverge_control_store::channels::{self, Channel};
 use hyperverge_control_store::monitors;
 use hyperverge_protocol::monitor::MonitorSpec;
@@ -45,7 +45,7 @@ pub(super) async fn coverage(
     let recipients = channels::recipients(&mut tx, caller.organisation, now).await?;
     let (mut uncovered, mut causes) = (Vec::new(), BTreeSet::new());
     for monitor in monitors::enabled(&mut tx, caller.organisation).await?.values() {
-        let own = recipients.of(&monitor.spec.notify, &outage(&monitor.spec));
+        let own = recipients.resolve(&monitor.spec.notify, &outage(&monitor.spec));
         if own.iter().all(|id| faults.contains_key(id)) {
             uncovered.push(monitor.spec.name.clone());
             causes.extend(own.iter().filter_map(|id| faults.get(id)).map(String::as_str));
@@ -62,15 +62,15 @@ fn fault(channel: &Channel, now: Timestamp) -> Option<String> {
     let name = &channel.name;
     match (&channel.disabled, channel.failing_since) {
         (Some(_), _) => Some(format!(" The channel {name} is disabled.")),
-        (None, Some(since)) if now - since > LATE_MS => Some(format!(" The channel {name} fails.")),
+        (None, Some(since)) if now - since > STALL_THRESHOLD => Some(format!(" The channel {name} fails.")),
         _ => None,
     }
 }
 
-fn outage(spec: &MonitorSpec) -> Facts {
+fn outage(spec: &MonitorSpec) -> IncidentAttributes {
     let (verdict, scope) = (Verdict::Down, Scope::Global);
     let (name, labels) = (spec.name.clone(), spec.labels.clone());
-    Facts {
+    IncidentAttributes {
         subject: SubjectKind::Monitor,
         name,
         severity: severity(verdict, scope, &labels),

@@ -13,7 +13,7 @@ use hyperverge_api_types as types;
 use hyperverge_control_core::audit::Auditable;
 use hyperverge_control_core::ids::OrganisationId;
 use hyperverge_control_core::notification::{
-    ChannelConfig, ChannelKind, UnknownChannelKind, restore_channel,
+    ChannelConfig, ChannelKind, UnknownChannelKind, restore_channel_secrets,
 };
 use hyperverge_control_services::notify::renew_keys;
 use hyperverge_control_store::Tx;
@@ -72,7 +72,7 @@ pub(super) async fn insert(
         (new.templates.clone(), new.remind_every, new.time_zone.clone());
     let config = judge(new, problems)?;
     let config =
-        restore_channel(config, None).map_err(|problem| Problem::invalid(vec![problem]))?;
+        restore_channel_secrets(config, None).map_err(|problem| Problem::invalid(vec![problem]))?;
 
     if channels::count(tx, organisation).await? >= limits::CHANNELS {
         let detail = format!("an organisation may have at most {} channels", limits::CHANNELS);
@@ -115,12 +115,12 @@ pub(super) async fn insert(
 /// single error.
 fn judge(new: types::NewChannel, problems: Vec<FieldProblem>) -> Result<ChannelConfig, Problem> {
     let mut broken: Vec<FieldProblem> = name_problem(&new.name).into_iter().collect();
-    broken.extend(new.templates.check());
+    broken.extend(new.templates.validate());
     broken.extend(time_problems(new.remind_every, new.time_zone.as_deref()));
 
     let kind: Result<ChannelKind, UnknownChannelKind> = new.kind.parse();
     let config = match kind {
-        Ok(kind) => ChannelConfig::read(kind, new.config),
+        Ok(kind) => ChannelConfig::parse(kind, new.config),
         Err(rule) => Err(vec![FieldProblem::new("kind", rule.to_string())]),
     };
     let config = config.map_err(|more| broken.extend(more));

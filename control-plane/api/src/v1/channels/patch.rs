@@ -16,7 +16,7 @@ use hyperverge_api_types::inputs;
 use hyperverge_control_base::keys::Keys;
 use hyperverge_control_core::audit::Diff;
 use hyperverge_control_core::ids::ChannelId;
-use hyperverge_control_core::notification::{ChannelConfig, Templates, restore_channel};
+use hyperverge_control_core::notification::{ChannelConfig, Templates, restore_channel_secrets};
 use hyperverge_control_core::people::Caller;
 use hyperverge_control_store::Tx;
 use hyperverge_control_store::audit::{self, Act, Changes};
@@ -148,8 +148,8 @@ async fn apply(
     if let Some(config) = change.config {
         // Ignore decryption errors, so that an unreadable configuration can still be replaced.
         let stored = whole_config(keys, &channel).ok();
-        let config = ChannelConfig::read(channel.kind(), config)
-            .and_then(|config| restore_channel(config, stored.as_ref()).map_err(|one| vec![one]));
+        let config = ChannelConfig::parse(channel.kind(), config)
+            .and_then(|config| restore_channel_secrets(config, stored.as_ref()).map_err(|one| vec![one]));
         match config {
             // Don't re-encrypt an unchanged configuration, because the new ciphertext would look
             // like a change.
@@ -164,7 +164,7 @@ async fn apply(
     }
 
     if let Some(templates) = change.templates {
-        problems.extend(templates.check());
+        problems.extend(templates.validate());
         channel.templates = templates;
     }
     channel.remind_every = change.remind_every.unwrap_or(channel.remind_every);

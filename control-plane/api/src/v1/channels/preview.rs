@@ -7,8 +7,8 @@ use axum::Json;
 use axum::extract::State;
 use hyperverge_api_types::inputs;
 use hyperverge_control_core::notification::{
-    ChannelConfig, ChannelKind, NoticeKind, Preview, Templates, UnknownChannelKind, previews,
-    with_stand_ins,
+    ChannelConfig, ChannelKind, NoticeKind, Preview, Templates, UnknownChannelKind, build_previews,
+    with_dummy_secrets,
 };
 use hyperverge_protocol::problem::FieldProblem;
 use serde::{Deserialize, Serialize};
@@ -58,19 +58,19 @@ pub(super) async fn preview(
     let Draft { kind, config, templates } = body.read()?;
     let kind: Result<ChannelKind, UnknownChannelKind> = kind.parse();
     let config = match kind {
-        Ok(kind) => ChannelConfig::read(kind, config),
+        Ok(kind) => ChannelConfig::parse(kind, config),
         Err(rule) => Err(vec![FieldProblem::new("kind", rule.to_string())]),
     };
 
-    let mut problems = templates.check();
+    let mut problems = templates.validate();
     let config = config.map_err(|more| problems.extend(more)).ok();
     let config = match config {
         Some(config) if problems.is_empty() => config,
         _ => return Err(Problem::invalid(problems)),
     };
 
-    let items = previews(
-        &with_stand_ins(&config),
+    let items = build_previews(
+        &with_dummy_secrets(&config),
         &templates,
         "preview",
         hyperverge_control_base::clock::wall_ms(),

@@ -11,7 +11,7 @@ use hyperverge_api_types as types;
 use hyperverge_control_base::keys::Keys;
 use hyperverge_control_core::audit::Field;
 use hyperverge_control_core::ids::{ChannelId, MonitorId, ObjectiveId, OrganisationId, RouteId};
-use hyperverge_control_core::notification::name_changes::rename_in;
+use hyperverge_control_core::notification::name_changes::replace_name;
 use hyperverge_control_core::objective::ObjectiveSpec;
 use hyperverge_control_core::subject::SubjectKind;
 use hyperverge_control_store::channels::{self, Channel};
@@ -109,9 +109,9 @@ pub(super) async fn follow_rename(
     for (id, _) in found.routes {
         let Some(before) = ROUTES.lock(at.tx, organisation, id).await? else { continue };
         let mut row = before.clone();
-        rename_in(&mut row.route.channels, from, to);
+        replace_name(&mut row.route.channels, from, to);
         for step in &mut row.route.escalate {
-            rename_in(&mut step.channels, from, to);
+            replace_name(&mut step.channels, from, to);
         }
         resource::save::<types::Route>(at, before, row).await?;
     }
@@ -121,7 +121,7 @@ pub(super) async fn follow_rename(
             continue;
         };
         let mut row = before.clone();
-        rename_in(&mut row.spec.notify, from, to);
+        replace_name(&mut row.spec.notify, from, to);
         resource::save::<types::Objective>(at, before, row).await?;
     }
 

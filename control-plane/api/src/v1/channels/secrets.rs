@@ -4,7 +4,7 @@ use crate::Problem;
 use crate::v1::secrets::{Used, used};
 use hyperverge_control_base::keys::Keys;
 use hyperverge_control_core::ids::{ChannelId, OrganisationId};
-use hyperverge_control_core::notification::{ChannelConfig, channel_secret_names, fill_channel};
+use hyperverge_control_core::notification::{ChannelConfig, channel_secret_names, resolve_channel_secrets};
 use hyperverge_control_store::Tx;
 use hyperverge_control_store::channel_secrets::conceal_filled;
 use hyperverge_control_store::named_secrets::uses;
@@ -24,7 +24,7 @@ pub(super) async fn seal(
     if !problems.is_empty() {
         return Err(Problem::invalid(problems));
     }
-    let filled = fill_channel(config, &secrets).map_err(Problem::invalid)?;
+    let filled = resolve_channel_secrets(config, &secrets).map_err(Problem::invalid)?;
     uses::set(tx, organisation, id, &ids).await?;
     Ok(conceal_filled(keys, (organisation, id), config, &filled)?)
 }

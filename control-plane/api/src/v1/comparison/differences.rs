@@ -66,7 +66,7 @@ pub(super) async fn list(
             && has_labels(&it.labels, &wanted)
             && it.regions.iter().any(|region| is_asked(region.id))
     }));
-    found.retain(|it| it.typical.region.is_none_or(|region| is_asked(region.id)));
+    found.retain(|it| it.representative.region.is_none_or(|region| is_asked(region.id)));
 
     let numbered = (1..).zip(found).filter(|(number, _)| *number > skipped).take(rows).collect();
     Ok(Paged::new(numbered, &page, |(number, _)| number.to_string())?.map(|(_, it)| view(it)))
@@ -74,7 +74,7 @@ pub(super) async fn list(
 
 fn view(difference: Difference<'_>) -> types::RegionDifference {
     let summary = difference.summary();
-    let Difference { typical, findings } = difference;
+    let Difference { representative: typical, findings } = difference;
     let monitors =
         findings.iter().take(LISTED_DIFFERING_MONITORS).map(|it| types::DifferingMonitor {
             id: it.monitor.id.as_uuid(),
@@ -87,8 +87,8 @@ fn view(difference: Difference<'_>) -> types::RegionDifference {
         kind: typical.kind.to_string(),
         cause: typical.cause.map(str::to_owned),
         since: ApiTimestamp::from(typical.since),
-        what: typical.what,
-        elsewhere: typical.elsewhere.sentence().to_owned(),
+        what: typical.description,
+        elsewhere: typical.other_regions.description().to_owned(),
         summary,
         monitor_count: findings.len() as u64,
         monitors: monitors.collect(),

@@ -4,7 +4,7 @@ use crate::Timestamp as ApiTimestamp;
 use crate::limits::LISTED_SLOWDOWNS;
 use hyperverge_api_types as types;
 use hyperverge_control_core::correlation::{RegionState, Thresholds, view};
-use hyperverge_control_core::evaluation::WatchedMonitor;
+use hyperverge_control_core::evaluation::MonitorWithRegions;
 use hyperverge_control_core::ids::{MonitorId, OrganisationId};
 use hyperverge_control_core::latency::{Band, Slowdown};
 use hyperverge_control_core::series::ChartPoint;
@@ -32,7 +32,7 @@ struct Cell<'a> {
 pub(super) async fn read(
     tx: &mut Tx,
     organisation: OrganisationId,
-    monitors: &[&WatchedMonitor],
+    monitors: &[&MonitorWithRegions],
     range: &Range<Timestamp>,
     now: Timestamp,
 ) -> Result<Vec<types::MonitorComparison>, StoreError> {
@@ -45,8 +45,8 @@ pub(super) async fn read(
     for monitor in monitors {
         let monitor_id = monitor.monitor_id;
         let mut cells: BTreeMap<String, Cell<'_>> = BTreeMap::new();
-        for seat in &monitor.seats {
-            let seen = view(seat, Thresholds::of(&monitor.spec).stale_after_ms, now);
+        for seat in &monitor.regions {
+            let seen = view(seat, Thresholds::from_spec(&monitor.spec).stale_after, now);
             cells.entry(seen.region).or_default().state = Some(seen.state);
         }
 
@@ -114,7 +114,7 @@ fn slowdown(slowdown: &Slowdown) -> types::Slowdown {
         ended_at: slowdown.end.map(|(at, _)| ApiTimestamp::from(at)),
         ending: slowdown.end.map(|(_, ending)| ending.to_string()),
         phase: slowdown.phase.map(|phase| phase.to_string()),
-        usual: millis(slowdown.usual),
+        usual: millis(slowdown.baseline),
         observed: millis(slowdown.observed),
         summary: slowdown.summary(),
     }

@@ -91,7 +91,7 @@ pub(super) async fn compare(
     while taken < ids.len() && series < COMPARED_SERIES {
         let monitor = watched.iter().find(|it| it.monitor_id == ids[taken]);
         shown.extend(monitor.filter(|it| it.spec.kind != Kind::Heartbeat));
-        series += monitor.map_or(0, |it| it.seats.len());
+        series += monitor.map_or(0, |it| it.regions.len());
         taken += 1;
     }
 

@@ -7,7 +7,7 @@ use crate::v1::definitions::unknown_monitors;
 use crate::{Api, Problem, Timestamp as ApiTimestamp};
 use http::HeaderValue;
 use hyperverge_api_types::{Correction, NewCorrection};
-use hyperverge_control_core::notification::suppression::line_problem;
+use hyperverge_control_core::notification::suppression::validate_single_line;
 use hyperverge_control_core::selection::Selection;
 use hyperverge_control_core::time::{TimeDelta, Timestamp};
 use hyperverge_control_core::uptime::ManualCorrection;
@@ -39,7 +39,7 @@ impl View for Correction {
             end
         };
         let known = pasts::known(at.tx, at.caller.organisation, time.start).await?;
-        let members = Selection { monitors: &monitors, labels: &labels }.members(&known, &time);
+        let members = Selection { monitors: &monitors, labels: &labels }.select(&known, &time);
 
         // A monitor created after the period had no labels during it, so it can only be selected by
         // name. A deleted monitor that had the same name during the period takes precedence.
@@ -68,7 +68,7 @@ impl View for Correction {
     async fn check(at: &mut Context<'_>, row: &Self::Row) -> Result<Vec<FieldProblem>, StoreError> {
         let ManualCorrection { time, reason, .. } = &row.correction;
         let mut problems =
-            Selection { monitors: &row.monitors, labels: &row.labels }.check_required();
+            Selection { monitors: &row.monitors, labels: &row.labels }.validate_non_empty();
         problems.extend(unknown_monitors(at.tx, at.caller.organisation, &row.monitors).await?);
 
         if time.start < at.now - UPTIME_DAYS * DAY_MS {
@@ -88,7 +88,7 @@ impl View for Correction {
             let field = if row.labels.is_empty() { "monitors" } else { "labels" };
             problems.push(FieldProblem::new(field, "must match a monitor of that time"));
         }
-        problems.extend(line_problem("reason", reason, CORRECTION_REASON_CHARS));
+        problems.extend(validate_single_line("reason", reason, CORRECTION_REASON_CHARS));
         Ok(problems)
     }
 

@@ -4,7 +4,7 @@
 use crate::Timestamp as ApiTimestamp;
 use crate::from_stored::FromStored;
 use hyperverge_api_types as types;
-use hyperverge_control_core::correlation::confirmation::{RECHECK_ORIGIN, why_not_asked};
+use hyperverge_control_core::correlation::confirmation::{RECHECK_ORIGIN, describe_skip_reason};
 use hyperverge_control_store::confirmations::{ConfirmationRound, KeptBack, Order};
 
 impl FromStored<ConfirmationRound> for types::ConfirmationRound {
@@ -38,7 +38,7 @@ impl FromStored<Order> for types::RegionConfirmation {
 
 impl FromStored<KeptBack> for types::SkippedConfirmation {
     fn from_stored(kept: KeptBack) -> Self {
-        let why = why_not_asked(&kept.reason);
+        let why = describe_skip_reason(&kept.reason);
         Self { at: ApiTimestamp::from(kept.at), region: kept.region, reason: kept.reason, why }
     }
 }

@@ -13,7 +13,7 @@ use axum::extract::State;
 use hyperverge_api_types as types;
 use hyperverge_control_core::correlation::{Evaluation, RegionState};
 use hyperverge_control_core::explain::{
-    HeadlineInput, NoticeStands, Stored, asked, decided_again, incident_headline,
+    HeadlineInput, NoticeStatus, StoredDecision, stored_planner_input, replay_decision, incident_headline,
 };
 use hyperverge_control_core::ids::{ChannelId, IncidentId, MonitorId, OrganisationId};
 use hyperverge_control_core::incident::EventKind;
@@ -89,8 +89,8 @@ pub(super) async fn explain(
 }
 
 fn decision(event: Event, incident: &Incident) -> types::ExplainedDecision {
-    let replayed = decided_again(&stored(&event, incident));
-    let input = asked(&event.evidence);
+    let replayed = replay_decision(&stored(&event, incident));
+    let input = stored_planner_input(&event.evidence);
     let waits = input.as_ref().filter(|_| event.kind == EventKind::Delayed.as_str());
     let reasons = event.evidence.get("reasons").cloned();
     types::ExplainedDecision {
@@ -103,14 +103,14 @@ fn decision(event: Event, incident: &Incident) -> types::ExplainedDecision {
             .unwrap_or_default(),
         vote: input.as_ref().map(|input| views::vote_count(&input.evaluation)),
         flapping_until: waits
-            .map(|it| ApiTimestamp::from(event.at.saturating_add(it.flap.settle_ms))),
-        replay: types::ExplainedReplay { result: replayed.result.into(), with: replayed.with },
+            .map(|it| ApiTimestamp::from(event.at.saturating_add(it.flap.settle))),
+        replay: types::ExplainedReplay { result: replayed.result.into(), with: replayed.notes },
         input: event.evidence.get("input").cloned().unwrap_or(event.evidence),
     }
 }
 
-fn stored<'a>(event: &'a Event, incident: &'a Incident) -> Stored<'a> {
-    Stored {
+fn stored<'a>(event: &'a Event, incident: &'a Incident) -> StoredDecision<'a> {
+    StoredDecision {
         kind: &event.kind,
         at: event.at,
         verdict: event.verdict,
@@ -124,7 +124,7 @@ fn stored<'a>(event: &'a Event, incident: &'a Incident) -> Stored<'a> {
 
 /// Returns the evaluation of region states that triggered `event`.
 fn evaluation(event: &Event) -> Option<Evaluation> {
-    asked(&event.evidence).map(|input| input.evaluation)
+    stored_planner_input(&event.evidence).map(|input| input.evaluation)
 }
 
 /// Loads the channels used by `deliveries`, skipping deleted channels.
@@ -244,7 +244,7 @@ fn says_hurt(event: &Event, region: &str) -> bool {
 }
 
 fn names(vote: &Evaluation) -> impl Iterator<Item = &str> {
-    let hurt = vote.of(RegionState::Down).chain(vote.of(RegionState::Degraded));
+    let hurt = vote.regions_in(RegionState::Down).chain(vote.regions_in(RegionState::Degraded));
     hurt.map(|region| region.region.as_str())
 }
 
@@ -255,19 +255,19 @@ fn summary(
     (told, channels): (&[IncidentDelivery], &[Channel]),
     group: Option<&types::ExplainedGroup>,
 ) -> String {
-    let notices: Vec<NoticeStands<'_>> = told
+    let notices: Vec<NoticeStatus<'_>> = told
         .iter()
         .filter(|telling| tells_the_beginning(&telling.delivery.notice))
         .map(|IncidentDelivery { delivery, through, quiet, .. }| {
             let channel = channels.iter().find(|channel| channel.id == delivery.channel_id);
-            NoticeStands {
+            NoticeStatus {
                 channel: channel.map_or("a deleted channel", |channel| &channel.name),
                 state: delivery.state,
-                made_at: delivery.created_at,
+                created_at: delivery.created_at,
                 settled_at: delivery.settled_at,
                 last_error: delivery.last_error.as_deref(),
-                through: through.and_then(|_| group.map(|group| group.lead.name.as_str())),
-                quiet: *quiet,
+                group_lead: through.and_then(|_| group.map(|group| group.lead.name.as_str())),
+                is_low_priority: *quiet,
             }
         })
         .collect();
@@ -300,8 +300,8 @@ fn summary(
         started_at: incident.started_at,
         opened_at: incident.opened_at,
         resolved_at: incident.ended_at(),
-        arithmetic: worst.map(|vote| vote.arithmetic()),
+        vote_summary: worst.map(|vote| vote.describe_votes()),
         notices: &notices,
-        nobody: nobody.as_deref(),
+        not_notified_reason: nobody.as_deref(),
     })
 }

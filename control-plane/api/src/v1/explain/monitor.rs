@@ -13,17 +13,17 @@ use axum::Json;
 use axum::extract::State;
 use hyperverge_api_types as types;
 use hyperverge_api_types::{ExplanationSource, timestamp};
-use hyperverge_control_core::backtest::Read;
+use hyperverge_control_core::backtest::InputStats;
 use hyperverge_control_core::correlation::{Evaluation, MonitorRegion, Scope};
-use hyperverge_control_core::explain::{At, why_at};
+use hyperverge_control_core::explain::{MonitorAtTime, explain_notification_state};
 use hyperverge_control_core::history::{History, Replay, ReplayPolicy};
 use hyperverge_control_core::ids::{MonitorId, OrganisationId};
 use hyperverge_control_core::incident::severity;
-use hyperverge_control_core::notification::route::Facts;
+use hyperverge_control_core::notification::route::IncidentAttributes;
 use hyperverge_control_core::notification::suppression::matching_suppression;
 use hyperverge_control_core::subject::SubjectKind;
 use hyperverge_control_core::time::{TimeDelta, Timestamp};
-use hyperverge_control_core::time_text::utc;
+use hyperverge_control_core::time_text::format_utc;
 use hyperverge_control_store::history::{self, Check, Depth, Span};
 use hyperverge_control_store::{StoreError, Tx, confirmations, monitors, record, suppressions};
 use hyperverge_protocol::monitor::{Kind, MonitorSpec};
@@ -69,8 +69,8 @@ pub(super) async fn explain(
     let (span, history, read) =
         history::moment(&mut tx, organisation_id, monitor_id, at, DEPTH).await?;
     let then = then(&mut tx, span).await?;
-    let mut replay = Replay::new(&history, ReplayPolicy::AsThen);
-    replay.go_through(at);
+    let mut replay = Replay::new(&history, ReplayPolicy::Historical);
+    replay.run_until(at);
 
     let days = api.shared.settings().retention.results_days;
     let forgotten = now - at > TimeDelta::from_days(i64::from(days));
@@ -81,7 +81,7 @@ pub(super) async fn explain(
     let stored = then.decided.as_ref().map(|(_, evaluation)| evaluation);
     let evaluation = stored.or(rebuilt.as_ref());
 
-    let checks = checks(&mut tx, span, replay.seats()).await?;
+    let checks = checks(&mut tx, span, replay.regions()).await?;
     let asked = (at.saturating_sub(BURSTS_MS), at);
     let confirmation =
         confirmations::confirmation(&mut tx, organisation_id, monitor_id, asked, BURSTS).await?;
@@ -110,7 +110,7 @@ pub(super) async fn explain(
         },
         decided_at: then.decided.as_ref().map(|(at, _)| ApiTimestamp::from(*at)),
         rebuilt_from,
-        corrected: corrected.map(|(correction, at)| correction.sentence(at)),
+        corrected: corrected.map(|(correction, at)| correction.describe(at)),
         unknown,
         monitor: monitor(monitor_id, &history, at),
         vote: evaluation.map(views::vote_count),
@@ -166,7 +166,7 @@ async fn hold(
     let (Some(spec), Some(evaluation)) = (replay.spec(), evaluation) else { return Ok(None) };
     let suppressions = suppressions::active_then(tx, organisation_id, at).await?;
     let scope = evaluation.scope.unwrap_or(Scope::Local);
-    let facts = Facts {
+    let facts = IncidentAttributes {
         subject: SubjectKind::Monitor,
         name: spec.name.clone(),
         labels: spec.labels.clone(),
@@ -192,12 +192,12 @@ fn summary(
 ) -> String {
     let named = history.revisions.iter().rfind(|revision| revision.created_at <= at);
     let name = named.map_or("the monitor", |revision| &revision.spec.name);
-    let (spec, seats) = (replay.spec(), replay.seats());
-    why_at(&At { name, spec, evaluation, seats, notified: then.told() })
+    let (spec, seats) = (replay.spec(), replay.regions());
+    explain_notification_state(&MonitorAtTime { name, spec, evaluation, regions: seats, notification_state: then.told() })
 }
 
 fn monitor(id: MonitorId, history: &History, at: Timestamp) -> types::MomentMonitor {
-    let revision = history.in_force(at);
+    let revision = history.revision_at(at);
     let spec: Option<&MonitorSpec> = revision.map(|revision| &revision.spec);
     let last = history.revisions.last().map(|revision| revision.spec.name.clone());
     types::MomentMonitor {
@@ -210,10 +210,10 @@ fn monitor(id: MonitorId, history: &History, at: Timestamp) -> types::MomentMoni
 }
 
 fn seats(replay: &Replay<'_>) -> Vec<types::MomentRegion> {
-    let seats = replay.seats().iter().zip(replay.holders());
+    let seats = replay.regions().iter().zip(replay.agent_ids());
     seats
         .map(|(seat, holder)| {
-            let through = seat.held.as_ref().and_then(|held| held.complete_through);
+            let through = seat.assignment.as_ref().and_then(|held| held.complete_through);
             let row = seat.row.as_ref();
             types::MomentRegion {
                 region: seat.region.clone(),
@@ -221,21 +221,21 @@ fn seats(replay: &Replay<'_>) -> Vec<types::MomentRegion> {
                 complete_through: through.map(ApiTimestamp::from),
                 failures: row.map_or(0, |row| row.failures),
                 successes: row.map_or(0, |row| row.successes),
-                streak_began: row.and_then(|row| row.streak_began).map(ApiTimestamp::from),
+                streak_began: row.and_then(|row| row.streak_started_at).map(ApiTimestamp::from),
             }
         })
         .collect()
 }
 
-fn rebuilt_from(history: &History, read: &Read, span: Span) -> Vec<String> {
+fn rebuilt_from(history: &History, read: &InputStats, span: Span) -> Vec<String> {
     let mut said = vec![format!(
         "{} checks and {} ranges of missed checks since {}, as far as they had arrived by then",
         read.results,
         read.missed_ranges,
-        utc(span.from)
+        format_utc(span.from)
     )];
-    if let Some(revision) = history.in_force(span.until) {
-        let since = utc(revision.created_at);
+    if let Some(revision) = history.revision_at(span.until) {
+        let since = format_utc(revision.created_at);
         said.push(format!("revision {} of the monitor, of {since}", revision.number));
     }
     said.push(format!("{} assignments of that time", history.assignments.len()));
@@ -243,7 +243,7 @@ fn rebuilt_from(history: &History, read: &Read, span: Span) -> Vec<String> {
     said
 }
 
-fn unknown(read: &Read, forgotten_after: Option<u32>) -> Vec<String> {
+fn unknown(read: &InputStats, forgotten_after: Option<u32>) -> Vec<String> {
     let mut said = vec!["Whether the control plane was running then is not stored.".to_owned()];
     if let Some(days) = forgotten_after {
         said.push(format!("Results are deleted after {days} days, also those of that time."));

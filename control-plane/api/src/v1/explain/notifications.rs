@@ -5,10 +5,10 @@ use super::incident::channels_of;
 use crate::{Api, Problem};
 use hyperverge_api_types as types;
 use hyperverge_control_core::correlation::{Evaluation, Verdict};
-use hyperverge_control_core::explain::{NotificationState, asked};
+use hyperverge_control_core::explain::{NotificationState, stored_planner_input};
 use hyperverge_control_core::paging::Plan;
 use hyperverge_control_core::time::{TimeDelta, Timestamp};
-use hyperverge_control_core::time_text::utc;
+use hyperverge_control_core::time_text::format_utc;
 use hyperverge_control_store::Tx;
 use hyperverge_control_store::channels::Channel;
 use hyperverge_control_store::deliveries::Delivery;
@@ -48,10 +48,10 @@ impl Then {
     pub(super) fn told(&self) -> NotificationState<'_> {
         match &self.told {
             Was::NoIncident => NotificationState::NoIncident,
-            Was::Paged(at) => NotificationState::Paged { at },
-            Was::Waits(why) => NotificationState::Waits { why },
-            Was::Quietly(at) => NotificationState::Quietly { at },
-            Was::Nobody(why) => NotificationState::Nobody { why },
+            Was::Paged(at) => NotificationState::Notified { at },
+            Was::Waits(why) => NotificationState::Delayed { reason: why },
+            Was::Quietly(at) => NotificationState::LowPriority { at },
+            Was::Nobody(why) => NotificationState::NotNotified { reason: why },
         }
     }
 }
@@ -80,7 +80,7 @@ pub(super) async fn then(tx: &mut Tx, span: Span) -> Result<Then, Problem> {
     let decided = events
         .iter()
         .rev()
-        .find_map(|event| asked(&event.evidence).map(|input| (event.at, input.evaluation)));
+        .find_map(|event| stored_planner_input(&event.evidence).map(|input| (event.at, input.evaluation)));
     Ok(Then { incident, decided, intents, group, deliveries: told, channels: known, told: was })
 }
 
@@ -95,7 +95,7 @@ fn was_told(
     let when = |one: &IncidentDelivery| {
         let lead = one.through.and_then(|_| group.map(|group| group.lead.name.as_str()));
         let with = lead.map(|lead| format!(" with {lead}, which leads its group"));
-        format!("{}{}", utc(one.at), with.unwrap_or_default())
+        format!("{}{}", format_utc(one.at), with.unwrap_or_default())
     };
 
     if let Some(first) = began().find(|one| !one.quiet) {
@@ -153,7 +153,7 @@ fn why_it_waits(intent: &StoredIntent, events: &[Event], at: Timestamp) -> Strin
     match (held, &intent.suppression_reason) {
         (Some(why), _) => why,
         (None, None) if intent.due_at > at => {
-            format!("other incidents with the same cause may begin until {}", utc(intent.due_at))
+            format!("other incidents with the same cause may begin until {}", format_utc(intent.due_at))
         }
         // Ignore the intent's suppression reason, because it was recorded after `at`.
         (None, Some(_)) if intent.due_at > at => "other incidents may have the same cause".into(),
@@ -167,7 +167,7 @@ fn held_by(event: &Event, number: i64) -> Option<String> {
         return None;
     }
     let plan: Plan = serde_json::from_value(event.evidence.get("plan")?.clone()).ok()?;
-    plan.suppressions.into_iter().find(|hold| hold.events.contains(&number)).map(|hold| hold.why)
+    plan.suppressions.into_iter().find(|hold| hold.events.contains(&number)).map(|hold| hold.explanation)
 }
 
 fn why_nobody(events: &[Event], intents: &[StoredIntent], at: Timestamp) -> String {

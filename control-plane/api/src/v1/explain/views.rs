@@ -5,7 +5,7 @@ use crate::Timestamp as ApiTimestamp;
 use crate::from_stored::FromStored;
 use hyperverge_api_types as types;
 use hyperverge_control_core::correlation::Evaluation;
-use hyperverge_control_core::explain::{Vote, votes};
+use hyperverge_control_core::explain::{Vote, explain_votes};
 use hyperverge_control_core::ids::IncidentId;
 use hyperverge_control_store::channels::Channel;
 use hyperverge_control_store::history::{self, Check, IncidentDelivery, StoredIntent};
@@ -15,14 +15,14 @@ pub(super) fn vote_count(evaluation: &Evaluation) -> types::VoteCount {
         verdict: evaluation.verdict.into(),
         scope: evaluation.scope.map(Into::into),
         since: evaluation.since.map(ApiTimestamp::from),
-        seats: evaluation.seats,
-        needed: evaluation.needed,
+        seats: evaluation.voting_regions,
+        needed: evaluation.quorum,
         down: evaluation.down,
         degraded: evaluation.degraded,
         up: evaluation.up,
-        silent: evaluation.silent,
-        arithmetic: evaluation.arithmetic(),
-        votes: votes(&evaluation.regions).into_iter().map(vote).collect(),
+        silent: evaluation.no_data,
+        arithmetic: evaluation.describe_votes(),
+        votes: explain_votes(&evaluation.regions).into_iter().map(vote).collect(),
     }
 }
 
@@ -33,8 +33,8 @@ fn vote(vote: Vote) -> types::Vote {
         since: vote.since.map(ApiTimestamp::from),
         reason: vote.reason,
         message: vote.message,
-        cast: vote.cast,
-        why: vote.why,
+        cast: vote.has_data,
+        why: vote.explanation,
     }
 }
 

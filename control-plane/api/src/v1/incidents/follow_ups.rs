@@ -9,7 +9,7 @@ use axum::extract::State;
 use hyperverge_api_types as types;
 use hyperverge_control_core::ids::IncidentId;
 use hyperverge_control_core::notification::suppression::ActiveSuppression;
-use hyperverge_control_core::paging::{FORECAST_MS, FollowUp, RecipientResolver, forecast};
+use hyperverge_control_core::paging::{FORECAST_HORIZON, FollowUp, RecipientResolver, forecast};
 use hyperverge_control_services::alerts::load_alerts;
 
 /// Returns an incident's next escalation, next reminder and any active suppression. For a group's
@@ -25,7 +25,7 @@ pub(super) async fn follow_ups(
     let mut tx = api.shared.store.read().await?;
     let now = tx.now().await?;
     let (snapshot, _, recipients) =
-        load_alerts(&mut tx, caller.organisation, vec![id], now..now + FORECAST_MS).await?;
+        load_alerts(&mut tx, caller.organisation, vec![id], now..now + FORECAST_HORIZON).await?;
     drop(tx);
     if !snapshot.paging.incidents.contains_key(&id) {
         return Err(Problem::not_found("incident"));

@@ -10,7 +10,7 @@ use hyperverge_control_core::correlation::{RegionState, Thresholds, Verdict};
 use hyperverge_control_core::ids::{IncidentId, MonitorId, OrganisationId};
 use hyperverge_control_core::incident::EventKind;
 use hyperverge_control_core::notification::DeliveryState;
-use hyperverge_control_core::series::{LaneSpan, lane};
+use hyperverge_control_core::series::{RegionStateSpan, build_state_spans};
 use hyperverge_control_core::time::{TimeDelta, Timestamp};
 use hyperverge_control_store::incidents::{self, Event, Incident};
 use hyperverge_control_store::results::{self, Direction};
@@ -103,7 +103,7 @@ async fn regions(
 ) -> Result<Vec<LaneView>, Problem> {
     let specs = monitors::newest_specs(tx, organisation, vec![monitor_id]).await?;
     let gap_ms =
-        specs.get(&monitor_id).map_or(TimeDelta::ZERO, |spec| Thresholds::of(spec).stale_after_ms);
+        specs.get(&monitor_id).map_or(TimeDelta::ZERO, |spec| Thresholds::from_spec(spec).stale_after);
     let mut regions = Vec::new();
     for series in series::of_monitor(tx, organisation, monitor_id, None).await? {
         // Start before `from`, because the initial state is determined by the preceding check.
@@ -111,7 +111,7 @@ async fn regions(
         let checks =
             results::span(tx, &series, range, Direction::OldestFirst, LANE_RESULTS).await?;
         if !checks.is_empty() {
-            let spans = lane(checks, gap_ms, (from, to)).into_iter().map(LaneSpanView::from);
+            let spans = build_state_spans(checks, gap_ms, (from, to)).into_iter().map(LaneSpanView::from);
             regions.push(LaneView { region: series.region, spans: spans.collect() });
         }
     }
@@ -165,8 +165,8 @@ async fn marks(
     Ok(marks)
 }
 
-impl From<LaneSpan> for LaneSpanView {
-    fn from(span: LaneSpan) -> Self {
+impl From<RegionStateSpan> for LaneSpanView {
+    fn from(span: RegionStateSpan) -> Self {
         Self {
             from: ApiTimestamp::from(span.from),
             to: ApiTimestamp::from(span.to),

@@ -16,7 +16,7 @@ use crate::{Api, Problem, Timestamp as ApiTimestamp};
 use hyperverge_api_types as types;
 use hyperverge_control_core::ids::{GroupId, OrganisationId};
 use hyperverge_control_core::notification::NoticeRegion;
-use hyperverge_control_core::paging::{Cause, Reception};
+use hyperverge_control_core::paging::{Cause, AlertDeliveryStatus};
 use hyperverge_control_core::subject::SubjectKind;
 use hyperverge_control_store::groups::{self, StoredGroup};
 use hyperverge_control_store::incidents::Incident;
@@ -78,7 +78,7 @@ async fn views(
     let view = |incident: Incident| {
         let mut of_channels = receptions.get(&incident.id).into_iter().flat_map(|it| it.values());
         let notified =
-            incident.lacks_announcement() || of_channels.any(|it| *it == Reception::Accepted);
+            incident.has_legacy_announcement() || of_channels.any(|it| *it == AlertDeliveryStatus::Accepted);
         let of_it = |group: &&StoredGroup| Some(group.id) == incident.group_id;
         let group = groups.iter().find(of_it).cloned().map(group_reference);
         let flapping = flapping.remove(&incident.id);
@@ -135,7 +135,7 @@ fn region(region: NoticeRegion) -> types::IncidentRegion {
     types::IncidentRegion {
         region: region.region,
         state: region.state,
-        since: region.since_ms.map(ApiTimestamp::from),
+        since: region.since.map(ApiTimestamp::from),
         reason: region.reason,
         message: region.message,
     }

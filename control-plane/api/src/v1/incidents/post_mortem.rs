@@ -10,9 +10,9 @@ use axum::response::{IntoResponse, Response};
 use http::header::CONTENT_TYPE;
 use hyperverge_control_core::correlation::RegionView;
 use hyperverge_control_core::ids::{ChannelId, GroupId, IncidentId, OrganisationId};
-use hyperverge_control_core::notification::in_words;
+use hyperverge_control_core::notification::explain_reason;
 use hyperverge_control_core::post_mortem::{
-    self, Comment, DeliveryRecord, Group, Member, Record, compose,
+    self, Comment, DeliveryRecord, Group, Member, PostMortemData, render,
 };
 use hyperverge_control_core::time::Timestamp;
 use hyperverge_control_store::history::{self, IncidentDelivery};
@@ -37,7 +37,7 @@ pub(super) async fn post_mortem(
         .await?
         .ok_or_else(|| Problem::not_found("incident"))?;
     let record = record(&mut tx, organisation, incident).await?;
-    let markdown = compose(&record, now);
+    let markdown = render(&record, now);
     Ok(([(CONTENT_TYPE, "text/markdown; charset=utf-8")], markdown).into_response())
 }
 
@@ -45,7 +45,7 @@ async fn record(
     tx: &mut Tx,
     organisation: OrganisationId,
     incident: Incident,
-) -> Result<Record, Problem> {
+) -> Result<PostMortemData, Problem> {
     let id = incident.id;
     let mut cut = Vec::new();
     let limit = limits::POST_MORTEM_EVENTS;
@@ -68,7 +68,7 @@ async fn record(
     let evidence = super::evidence::view(tx, organisation, &incident).await?.comparison();
     let flapping = super::flapping::of(tx, organisation, std::slice::from_ref(&incident)).await?;
 
-    Ok(Record {
+    Ok(PostMortemData {
         id: id.to_string(),
         subject: (incident.subject_kind.to_string(), incident.subject_name),
         target,
@@ -76,7 +76,7 @@ async fn record(
         verdict: incident.verdict.to_string(),
         scope: incident.scope.to_string(),
         severity: incident.severity.to_string(),
-        cause: incident.cause.as_deref().map(|cause| in_words(cause).to_owned()),
+        cause: incident.cause.as_deref().map(|cause| explain_reason(cause).to_owned()),
         summary: incident.summary,
         started_at: incident.started_at,
         opened_at: incident.opened_at,
@@ -98,7 +98,7 @@ async fn record(
             })
             .collect(),
         group,
-        cut,
+        truncated_sections: cut,
     })
 }
 
@@ -181,7 +181,7 @@ async fn deliveries(
             kind: delivery.notice.kind.to_string(),
             channel,
             recipient: delivery.recipient,
-            made_at: at,
+            created_at: at,
             state: delivery.state.to_string(),
             settled_at: delivery.settled_at,
             error: delivery.last_error,

@@ -16,9 +16,9 @@ use crate::{Api, Problem, resource, returned};
 use hyperverge_api_types as types;
 use hyperverge_control_core::audit::Changes;
 use hyperverge_control_core::ids::{OrganisationId, SuppressionId};
-use hyperverge_control_core::notification::limits::SUPPRESSION_MONITORS;
-use hyperverge_control_core::notification::name_changes::rename_in;
-use hyperverge_control_core::notification::repeat::{NEVER, Repeats};
+use hyperverge_control_core::notification::limits::MAX_SUPPRESSION_MONITORS;
+use hyperverge_control_core::notification::name_changes::replace_name;
+use hyperverge_control_core::notification::repeat::{NEVER, Recurrence};
 use hyperverge_control_core::people::Caller;
 use hyperverge_control_core::time::Timestamp;
 use hyperverge_control_store::suppressions::{MAINTENANCE_WINDOWS, StoredSuppression};
@@ -109,8 +109,8 @@ pub(super) fn is_over(new: &New, now: Timestamp) -> bool {
 /// Returns `true` if applying `new` at the time `row` was created would have produced the same
 /// schedule and labels.
 fn has_schedule(row: &StoredSuppression, new: &New) -> bool {
-    let endless = |repeats: Repeats| Repeats { until: NEVER, ..repeats };
-    let (repeats, stored) = (new.repeats.clone().map(Repeats::from).map(endless), &row.suppression);
+    let endless = |repeats: Recurrence| Recurrence { until: NEVER, ..repeats };
+    let (repeats, stored) = (new.repeats.clone().map(Recurrence::from).map(endless), &row.suppression);
     let first = first_time(new, repeats.as_ref(), row.created_at);
     first.start == stored.starts_at
         && (repeats.is_none() || first.end == stored.ends_at)
@@ -140,13 +140,13 @@ async fn change_of_file(
 
     let Some(wanted) = &mut draft.value.matchers else { return Ok(draft) };
     let present = &row.suppression.matchers.monitors;
-    let other = wanted.monitors.iter().take(SUPPRESSION_MONITORS);
+    let other = wanted.monitors.iter().take(MAX_SUPPRESSION_MONITORS);
     let other: Vec<String> = other.filter(|name| !present.contains(name)).cloned().collect();
     let known = monitors::ids_of(tx, organisation, other.clone()).await?;
     for name in other.iter().filter(|name| !known.contains_key(*name)) {
-        let successor = row.name_changes.successor(name);
+        let successor = row.name_changes.current_name(name);
         if present.iter().any(|one| one == successor) {
-            rename_in(&mut wanted.monitors, name, successor);
+            replace_name(&mut wanted.monitors, name, successor);
         }
     }
     Ok(draft)

@@ -8,7 +8,7 @@ use crate::{Api, Problem};
 use axum::Json;
 use axum::extract::State;
 use http::StatusCode;
-use hyperverge_control_core::people::second_factor::{SecondFactor, recovery_codes, recovery_hash};
+use hyperverge_control_core::people::second_factor::{TotpSecret, generate_recovery_codes, hash_recovery_code};
 use hyperverge_control_services::notify::{AccountMail, send_account_mail_later};
 use hyperverge_control_store::{audit, second_factors};
 use qrcodegen::{QrCode, QrCodeEcc};
@@ -67,15 +67,15 @@ pub(super) async fn begin(
         return Err(Problem::conflict("you have a second factor already; remove it first"));
     }
 
-    let factor = SecondFactor::generate(&mut hyperverge_control_base::clock::rng());
+    let factor = TotpSecret::generate(&mut hyperverge_control_base::clock::rng());
     second_factors::put(&mut tx, &api.shared.keys, whose, &factor).await?;
     tx.commit().await?;
 
-    let url = factor.url(&user.email);
+    let url = factor.provisioning_url(&user.email);
     let qr = QrCode::encode_text(&url, QrCodeEcc::Medium).map_err(Problem::internal)?;
     let row = |y| (0..qr.size()).map(|x| if qr.get_module(x, y) { '1' } else { '0' }).collect();
     let qr = (0..qr.size()).map(row).collect();
-    Ok(Json(NewSecondFactor { secret: factor.text(), url, qr }))
+    Ok(Json(NewSecondFactor { secret: factor.to_base32(), url, qr }))
 }
 
 /// Enables two-factor authentication and returns recovery codes.
@@ -100,12 +100,12 @@ pub(super) async fn confirm(
     let wrong =
         || Problem::field("code", "is not the present code; check the clock of your authenticator");
     let attempt = count_code(&api, &user)?;
-    let step = factor.step(&code, hyperverge_control_base::clock::wall_ms()).ok_or_else(wrong)?;
+    let step = factor.verify(&code, hyperverge_control_base::clock::wall_ms()).ok_or_else(wrong)?;
     api.throttle.succeeded(&attempt);
     second_factors::used(&mut tx, whose, step).await?;
 
-    let codes = recovery_codes(&mut hyperverge_control_base::clock::rng());
-    let hashes = codes.iter().map(|code| recovery_hash(code)).collect();
+    let codes = generate_recovery_codes(&mut hyperverge_control_base::clock::rng());
+    let hashes = codes.iter().map(|code| hash_recovery_code(code)).collect();
     second_factors::put_codes(&mut tx, user.organisation, user.id, hashes).await?;
     audit::note(
         &mut tx,

@@ -17,7 +17,7 @@ pub(super) async fn warnings(
     spec: &MonitorSpec,
 ) -> Result<Vec<String>, StoreError> {
     let fleet = assignments::fleet(tx, organisation).await?;
-    let monitor = Monitor::of(MonitorId::nil(), 0, spec);
+    let monitor = Monitor::from_spec(MonitorId::nil(), 0, spec);
     let mut warnings = spec.warnings();
     for region in fleet.regions.iter().filter(|region| monitor.runs_in(region)) {
         // Skip agents that have never sent a heartbeat, because their capabilities are not yet
@@ -27,7 +27,7 @@ pub(super) async fn warnings(
         });
         let missing = agents.map(|agent| {
             let capabilities: BTreeSet<String> = agent.capabilities.iter().cloned().collect();
-            monitor.lacking(&capabilities).next().map(ToOwned::to_owned)
+            monitor.missing_capabilities(&capabilities).next().map(ToOwned::to_owned)
         });
         // `None` sorts first, so a single capable agent suppresses the warning.
         let Some(Some(missing)) = missing.min() else { continue };

@@ -10,8 +10,8 @@ use http::HeaderMap;
 use http::header::ACCEPT;
 use hyperverge_api_types as types;
 use hyperverge_control_core::ids::{OrganisationId, RegionId, TrialId};
-use hyperverge_control_core::results::{NewResult, seen};
-use hyperverge_control_core::trial::verdict;
+use hyperverge_control_core::results::{NewResult, parse_result};
+use hyperverge_control_core::trial::predict_verdict;
 use hyperverge_control_store::results;
 use hyperverge_control_store::trials::{self, TrialAnswer};
 use hyperverge_protocol::monitor::Quorum;
@@ -139,10 +139,10 @@ pub(super) fn view(
     }
 
     missing.sort_by(|one, other| one.region.cmp(&other.region));
-    let verdict = verdict(quorum, regions, &outcomes).into();
+    let verdict = predict_verdict(quorum, regions, &outcomes).into();
     types::Check { verdict, items, missing, preview: None }
 }
 
 fn read(answer: &[u8]) -> Option<(Outcome, NewResult)> {
-    seen(&ResultRow::decode(answer).ok()?).ok()
+    parse_result(&ResultRow::decode(answer).ok()?).ok()
 }

@@ -13,7 +13,7 @@ use hyperverge_api_types as types;
 use hyperverge_control_base::clock;
 use hyperverge_control_core::assignment;
 use hyperverge_control_core::ids::{MonitorId, OrganisationId, RegionId};
-use hyperverge_control_core::trial::verdict;
+use hyperverge_control_core::trial::predict_verdict;
 use hyperverge_control_store::confirmations::{self, NewConfirmation};
 use hyperverge_control_store::{assignments, history, monitors, results};
 use hyperverge_protocol::BURST_CAPABILITY;
@@ -58,8 +58,8 @@ pub(super) async fn check(
         region_id: RegionId::nil(),
         agent_id: String::new(),
         host: monitor.spec.connection_host(),
-        failures: 1,
-        asked_at: now,
+        max_failures: 1,
+        requested_at: now,
         expires_at: now + millis(wait),
     };
     let burst =
@@ -87,7 +87,7 @@ pub(super) async fn check(
         seen.entry(result.region.clone()).or_insert(result);
     }
 
-    let watched = assignment::Monitor::of(id, monitor.revision, &monitor.spec);
+    let watched = assignment::Monitor::from_spec(id, monitor.revision, &monitor.spec);
     let named = regions.into_iter().filter(|it| watched.runs_in(it)).map(|it| it.name);
     let missing: Vec<_> = named
         .filter(|name| !seen.contains_key(name))
@@ -102,7 +102,7 @@ pub(super) async fn check(
 
     let outcomes: Vec<_> = seen.values().map(|result| history::outcome(result.outcome)).collect();
     let count = u32::try_from(seen.len() + missing.len()).unwrap_or(u32::MAX);
-    let verdict = verdict(monitor.spec.policy.quorum, count, &outcomes).into();
+    let verdict = predict_verdict(monitor.spec.policy.quorum, count, &outcomes).into();
     let trace_url = monitor.spec.trace_url.as_deref();
     let items = seen.into_values().map(|it| result_view(it, trace_url)).collect();
     Ok(Json(types::Check { verdict, items, missing, preview: None }))

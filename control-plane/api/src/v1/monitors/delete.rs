@@ -8,7 +8,7 @@ use crate::{Api, Problem};
 use axum::extract::State;
 use http::StatusCode;
 use hyperverge_control_core::ids::MonitorId;
-use hyperverge_control_core::incident::Ending;
+use hyperverge_control_core::incident::ClosureReason;
 use hyperverge_control_core::people::Caller;
 use hyperverge_control_services::evaluation;
 use hyperverge_control_store::audit::{self, Act, Diff};
@@ -64,7 +64,7 @@ pub(super) fn needed_by<'a>(dependents: impl Iterator<Item = &'a str>) -> Proble
 pub(super) async fn end_all(tx: &mut Tx, caller: &Caller, all: &[Monitor]) -> Result<(), Problem> {
     let now = tx.now().await?;
     let specs: Vec<_> = all.iter().map(|monitor| (monitor.id, &monitor.spec)).collect();
-    evaluation::end_all(tx, caller.organisation, &specs, Ending::Deleted, now).await?;
+    evaluation::end_all(tx, caller.organisation, &specs, ClosureReason::Deleted, now).await?;
     monitors::delete_all(tx, caller.organisation, all, now).await?;
     let acts = all.iter().map(|monitor| {
         let (id, name) = (monitor.id.to_string(), &*monitor.spec.name);

@@ -8,7 +8,7 @@ use axum::Json;
 use axum::extract::State;
 use hyperverge_api_types as types;
 use hyperverge_control_base::clock;
-use hyperverge_control_core::heartbeat::standing;
+use hyperverge_control_core::heartbeat::job_status;
 use hyperverge_control_core::ids::{MonitorId, OrganisationId};
 use hyperverge_control_core::people::Role;
 use hyperverge_control_core::time::Timestamp;
@@ -37,7 +37,7 @@ pub(super) async fn heartbeat(
     let reports = heartbeats::reports(&mut tx, organisation, id).await?;
     Ok(Json(types::Heartbeat {
         url: key.filter(|_| caller.role >= Role::Editor).map(|key| url(&api, &key)),
-        due_at: ApiTimestamp::from(standing(&monitor.spec, &known, now).due_at),
+        due_at: ApiTimestamp::from(job_status(&monitor.spec, &known, now).due_at),
         reports: reports
             .into_iter()
             .map(|report| types::JobReport {
@@ -117,6 +117,6 @@ pub(super) async fn edit(
     let Some(LockedJob { spec, mut reported, .. }) = lock_job(tx, job, wait, now).await? else {
         return Ok(());
     };
-    reported.edit(&spec, after, tx.now().await?);
+    reported.apply_edit(&spec, after, tx.now().await?);
     heartbeats::put(tx, job, &reported).await
 }

@@ -66,11 +66,11 @@ pub(super) async fn measurements(
     for one in regions {
         let checks =
             results::span(&mut tx, &one, range.clone(), Direction::NewestFirst, most).await?;
-        cut_at = cut_at.max(checks.get(most - 1).map(|oldest| oldest.row.due_us.to_millis()));
+        cut_at = cut_at.max(checks.get(most - 1).map(|oldest| oldest.row.due.to_millis()));
         let mut chart = MeasurementChart::new(from, step, points);
         checks.iter().filter(|check| !check.is_undated()).for_each(|check| chart.add(&check.row));
         let view = |(name, values)| SeriesView { name, region: one.region.clone(), values };
-        series.extend(chart.means().map(view));
+        series.extend(chart.into_means().map(view));
     }
 
     series.sort_by(|a, b| (&a.name, &a.region).cmp(&(&b.name, &b.region)));

@@ -40,7 +40,7 @@ use hyperverge_api_types as types;
 use hyperverge_api_types::Word;
 use hyperverge_control_base::feasible;
 use hyperverge_control_core::correlation::Verdict;
-use hyperverge_control_core::secrets::named::check_monitor;
+use hyperverge_control_core::secrets::named::validate_monitor;
 use hyperverge_control_core::secrets::restore;
 use hyperverge_control_store::StoreError;
 use hyperverge_control_store::monitors::Monitor;
@@ -118,7 +118,7 @@ fn judge(draft: Draft<MonitorSpec>, stored: Option<&MonitorSpec>) -> Draft<Monit
         Ok(whole) => (whole, problems),
         Err(broken) => (spec, merge_problems(problems, broken)),
     };
-    let problems = check_monitor(&value, stored, problems);
+    let problems = validate_monitor(&value, stored, problems);
     let problems = merge_problems(problems, feasible::problems(&value, stored));
     Draft { problems, value }
 }

@@ -17,7 +17,7 @@ use hyperverge_api_types as types;
 use hyperverge_control_base::telemetry;
 use hyperverge_control_core::audit::Diff;
 use hyperverge_control_core::ids::MonitorId;
-use hyperverge_control_core::incident::Ending;
+use hyperverge_control_core::incident::ClosureReason;
 use hyperverge_control_core::people::Caller;
 use hyperverge_control_core::secrets::{redact, restore};
 use hyperverge_control_services::evaluation;
@@ -119,7 +119,7 @@ pub(super) async fn revise(
 
     heartbeat::edit(tx, api, (organisation, id), &spec).await?;
     let now = tx.now().await?;
-    if let Some(ending) = Ending::of(&monitor.spec, &spec) {
+    if let Some(ending) = ClosureReason::from_spec_change(&monitor.spec, &spec) {
         evaluation::end(tx, organisation, id, &monitor.spec, ending, now).await?;
     }
 

@@ -54,7 +54,7 @@ impl Referrers {
         let now = tx.now().await?;
         let found = stored::candidates(tx, organisation, name, now).await?;
         let pages = found.pages.into_iter().map(|row| {
-            let monitors = row.page.monitors();
+            let monitors = row.page.monitor_names();
             (reference("status-page", row.id, row.page.name), monitors)
         });
         let suppressions = found.suppressions.into_iter().map(|row| {

@@ -10,7 +10,7 @@ use hyperverge_api_types as types;
 use hyperverge_control_base::keys::Keys;
 use hyperverge_control_core::audit::{Diff, Field};
 use hyperverge_control_core::ids::{MonitorId, OrganisationId, StatusPageId};
-use hyperverge_control_core::notification::name_changes::rename_in;
+use hyperverge_control_core::notification::name_changes::replace_name;
 use hyperverge_control_core::notification::suppression::SuppressionKind;
 use hyperverge_control_store::audit::{self, Act};
 use hyperverge_control_store::monitors::{self, Monitor};
@@ -91,7 +91,7 @@ impl Rename {
         })?;
 
         let before = spec.depends_on.clone();
-        rename_in(&mut spec.depends_on, &self.from, &self.to);
+        replace_name(&mut spec.depends_on, &self.from, &self.to);
         let revision = dependent.revision + 1;
         monitors::replace(at.tx, keys, organisation, id, revision, &spec, at.now).await?;
 
@@ -113,7 +113,7 @@ impl Rename {
         };
 
         let (mut row, mut names) = (before.clone(), before.suppression.matchers.monitors.clone());
-        rename_in(&mut names, &self.from, &self.to);
+        replace_name(&mut names, &self.from, &self.to);
         row.set_monitors(names, at.now);
         if row == before {
             return Ok(());
@@ -129,8 +129,8 @@ impl Rename {
             return Ok(());
         };
         let mut row = before.clone();
-        for part in row.page.parts_mut() {
-            rename_in(&mut part.monitors, &self.from, &self.to);
+        for part in row.page.components_mut() {
+            replace_name(&mut part.monitors, &self.from, &self.to);
         }
         if row != before {
             resource::save::<types::StatusPage>(at, before, row).await?;

@@ -5,7 +5,7 @@ use crate::resource::Context;
 use hyperverge_control_base::keys::Keys;
 use hyperverge_control_core::audit::{Diff, Field};
 use hyperverge_control_core::ids::MonitorId;
-use hyperverge_control_core::notification::name_changes::rename_in;
+use hyperverge_control_core::notification::name_changes::replace_name;
 use hyperverge_control_store::audit::{self, Act};
 use hyperverge_control_store::{monitors, states};
 use hyperverge_protocol::monitor::MonitorSpec;
@@ -39,7 +39,7 @@ pub(in crate::v1) async fn rename_entry(
         })?;
 
         let before = list(&mut spec).clone();
-        rename_in(list(&mut spec), from, to);
+        replace_name(list(&mut spec), from, to);
         let changes = Diff::between(&field(&before), &field(list(&mut spec).as_slice()));
         let revision = monitor.revision + 1;
         monitors::replace(at.tx, keys, organisation, *id, revision, &spec, at.now).await?;

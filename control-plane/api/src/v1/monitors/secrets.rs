@@ -6,7 +6,7 @@ use hyperverge_control_base::feasible;
 use hyperverge_control_core::ids::{MonitorId, SecretId};
 use hyperverge_control_core::people::{Caller, Role};
 use hyperverge_control_core::secrets::named::{
-    NamedSecrets, fill_monitor, monitor_names, needs_admin,
+    NamedSecrets, substitute_monitor_secrets, monitor_references, admin_required_error,
 };
 use hyperverge_control_store::Tx;
 use hyperverge_protocol::monitor::MonitorSpec;
@@ -40,9 +40,9 @@ pub(super) async fn require_with(
     spec: &MonitorSpec,
     (stored, given): (Option<(MonitorId, &MonitorSpec)>, &NamedSecrets),
 ) -> Result<Filled, Problem> {
-    let before = stored.map(|(id, spec)| (id, monitor_names(spec)));
+    let before = stored.map(|(id, spec)| (id, monitor_references(spec)));
     let (own, others) =
-        monitor_names(spec).into_iter().partition(|(_, name)| given.contains_key(name));
+        monitor_references(spec).into_iter().partition(|(_, name)| given.contains_key(name));
     let Used { ids, mut secrets, problems } =
         used(tx, &api.shared.keys, caller.organisation, &others, before).await?;
     secrets.extend(
@@ -56,8 +56,8 @@ pub(super) async fn require_with(
         return Ok(Filled { spec: spec.clone(), secrets: ids });
     }
 
-    let filled = fill_monitor(spec, &secrets).map_err(Problem::invalid)?;
-    let refusal = needs_admin(spec, stored.map(|(_, spec)| spec), &secrets);
+    let filled = substitute_monitor_secrets(spec, &secrets).map_err(Problem::invalid)?;
+    let refusal = admin_required_error(spec, stored.map(|(_, spec)| spec), &secrets);
     if let Some(problem) = refusal
         && caller.role < Role::Admin
     {

@@ -129,11 +129,11 @@ pub(super) async fn series(
     for series in series::of_monitor(&mut tx, organisation, id, region).await? {
         let (from_us, step_us) = (from.to_micros(), step.to_micros());
         let chart = charts::chart(&mut tx, &series, from_us, step_us, points).await?;
-        let (good, all) = chart.successes();
+        let (good, all) = chart.success_and_total_counts();
         regions.push(RegionSeriesView {
             region: series.region,
             uptime: (all > 0).then(|| (good * 1_000_000 / all) as f64 / 1e6),
-            points: chart.points().into_iter().map(PointView::from).collect(),
+            points: chart.into_points().into_iter().map(PointView::from).collect(),
         });
     }
 
@@ -182,7 +182,7 @@ impl From<ChartPoint> for PointView {
         let millis = |us| duration(us).map(|duration| duration.as_secs_f64() * 1e3);
         let [resolve, connect, tls, processing, transfer] = point.phases.map(duration);
         Self {
-            at: ApiTimestamp::from(point.at_us.to_millis()),
+            at: ApiTimestamp::from(point.at.to_millis()),
             state: match point.state {
                 PointState::Up => RegionState::Up,
                 PointState::Degraded => RegionState::Degraded,

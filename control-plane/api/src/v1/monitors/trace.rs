@@ -12,7 +12,7 @@ use hyperverge_api_types as types;
 use hyperverge_control_base::clock;
 use hyperverge_control_core::ids::{MonitorId, OrganisationId, TraceId};
 use hyperverge_control_core::time::Timestamp;
-use hyperverge_control_core::trace::is_by_tcp;
+use hyperverge_control_core::trace::uses_tcp;
 use hyperverge_control_store::monitors;
 use hyperverge_control_store::traces::{self, Trace};
 
@@ -54,7 +54,7 @@ async fn ask(
     let mut tx = api.shared.store.begin().await?;
     let monitor = monitors::get(&mut tx, organisation, id).await?;
     let spec = monitor.ok_or_else(|| Problem::not_found("monitor"))?.spec;
-    if !is_by_tcp(&spec) {
+    if !uses_tcp(&spec) {
         return Err(Problem::conflict("a trace uses TCP, and this monitor's checks do not"));
     }
     if !spec.enabled {
@@ -92,7 +92,7 @@ impl FromStored<Trace> for types::RegionPath {
             agent_id: trace.agent_id,
             address: trace.address,
             at: ApiTimestamp::from(trace.answered_at.unwrap_or(trace.asked_at)),
-            end: trace.path.end.into(),
+            end: trace.path.outcome.into(),
             summary: trace.path.summary(),
             hops: hops.collect(),
         }

@@ -121,7 +121,7 @@ pub(super) fn choose(
     fleet: &Fleet,
     spec: &MonitorSpec,
 ) -> (Vec<(String, String)>, Vec<types::MissingRegion>) {
-    let monitor = Monitor::of(MonitorId::nil(), 0, spec);
+    let monitor = Monitor::from_spec(MonitorId::nil(), 0, spec);
     let (mut agents, mut missing) = (Vec::new(), Vec::new());
     let known = fleet.regions.iter().filter(|region| monitor.runs_in(region));
     let named = spec.regions.iter().filter(|_| !spec.runs_in_all_regions());
@@ -135,7 +135,7 @@ pub(super) fn choose(
         // Prefer trusted agents that have all required capabilities.
         let judged = online.map(|agent| {
             let can: BTreeSet<String> = agent.capabilities.iter().cloned().collect();
-            let lacks = monitor.lacking(&can).next().map(ToOwned::to_owned);
+            let lacks = monitor.missing_capabilities(&can).next().map(ToOwned::to_owned);
             let is_old = !can.contains(TRIAL_CAPABILITY);
             (lacks.or_else(|| is_old.then(|| TRIAL_CAPABILITY.to_owned())), agent.distrusted, agent)
         });

@@ -9,7 +9,7 @@ use axum::response::{IntoResponse, Response};
 use futures_util::{StreamExt, stream};
 use http::header::{CACHE_CONTROL, CONTENT_TYPE};
 use hyperverge_control_core::ids::{MonitorId, OrganisationId, RegionId};
-use hyperverge_control_core::probe_metrics::{Gauge, Newest, Reading, exposition};
+use hyperverge_control_core::probe_metrics::{Gauge, LatestProbeResult, ProbeSample, encode_samples};
 use hyperverge_control_core::time::Timestamp;
 use hyperverge_control_store::monitors::{self, Monitor};
 use hyperverge_control_store::results::{self, CurrentResult};
@@ -38,7 +38,7 @@ pub(super) async fn get(
 ) -> Result<Response, Problem> {
     let place = PLACES.acquire().await.map_err(Problem::internal)?;
     let (readings, gauges) = readings(&api, organisation).await?;
-    let parts = stream::iter(exposition(readings).chain(gauges.into_iter().map(|it| it.text))).map(
+    let parts = stream::iter(encode_samples(readings).chain(gauges.into_iter().map(|it| it.text))).map(
         move |part| {
             // Hold the permit until the response has been fully sent or cancelled.
             let _held = &place;
@@ -56,7 +56,7 @@ pub(super) async fn get(
 async fn readings(
     api: &Api,
     organisation: OrganisationId,
-) -> Result<(Vec<Reading>, Vec<Gauge>), Problem> {
+) -> Result<(Vec<ProbeSample>, Vec<Gauge>), Problem> {
     let mut tx = api.shared.store.read().await?;
     let now = tx.now().await?;
     let (mut readings, mut after) = (Vec::new(), String::new());
@@ -81,7 +81,7 @@ async fn readings(
             let (rounds, policy) =
                 (u32::try_from(rounds).unwrap_or(u32::MAX), &monitor.spec.policy);
             readings.extend(regions.filter_map(|((_, region_id), result)| {
-                let share = |_| recent.good_share(*region_id, policy.fail_after, rounds);
+                let share = |_| recent.success_ratio(*region_id, policy.fail_after, rounds);
                 let good_share = policy.failure_rate.0.map(share);
                 reading(monitor, result, good_share, now)
             }));
@@ -99,7 +99,7 @@ fn reading(
     result: &CurrentResult,
     good_share: Option<f64>,
     now: Timestamp,
-) -> Option<Reading> {
+) -> Option<ProbeSample> {
     let age = now.saturating_since(result.started_us.to_millis());
     if u128::try_from(age.as_millis()).unwrap_or(0) > monitor.spec.stale_after().as_millis().into()
     {
@@ -109,16 +109,16 @@ fn reading(
     let took =
         result.ended_us.saturating_since(result.started_us).as_micros().max(0).unsigned_abs();
     let details = result.details.as_deref().and_then(|bytes| wire::Details::decode(bytes).ok());
-    let newest = Newest {
+    let newest = LatestProbeResult {
         kind: monitor.spec.kind,
         outcome: result.outcome,
-        took: Duration::from_micros(took),
+        duration: Duration::from_micros(took),
         phases: result.phases,
         address: result.address.as_deref().and_then(|address| address.parse().ok()),
         status: result.status,
-        good_share,
+        success_ratio: good_share,
         certificate_expires_s: result.certificate_expires_s,
         details: details.as_ref().map(Details::from_wire),
     };
-    Reading::new(&monitor.spec.name, &result.region, newest)
+    ProbeSample::new(&monitor.spec.name, &result.region, newest)
 }

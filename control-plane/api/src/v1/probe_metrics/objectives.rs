@@ -36,7 +36,7 @@ pub(super) async fn gauges(
         let own = ("objective", spec.name.as_str());
         let kind = if spec.latency.is_some() { "latency" } else { "availability" };
         info.add_info(&[own, ("kind", kind), ("period", &String::from(spec.window))], &spec.labels);
-        target.add(&[own], spec.target.share());
+        target.add(&[own], spec.target.fraction());
         let Some(state) = states.get(id) else { continue };
         for (gauge, figure) in &mut budget {
             figure(&state.budget).inspect(|value| gauge.add(&[own], *value));

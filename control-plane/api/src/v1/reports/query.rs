@@ -6,9 +6,9 @@ use crate::v1::monitors::filter::labels;
 use crate::v1::named;
 use hyperverge_api_types::timestamp;
 use hyperverge_control_core::calendar::{Calendar, CalendarUnit};
-use hyperverge_control_core::notification::suppression::line_problem;
-use hyperverge_control_core::notification::{ANY, check_time_zone};
-use hyperverge_control_core::status_page::TITLE_CHARS;
+use hyperverge_control_core::notification::suppression::validate_single_line;
+use hyperverge_control_core::notification::{ANY, validate_time_zone};
+use hyperverge_control_core::status_page::MAX_TITLE_CHARS;
 use hyperverge_control_core::time::{TimeDelta, Timestamp};
 use hyperverge_control_services::reports::{CsvTable, ReportRequest};
 use hyperverge_protocol::names::to_slug;
@@ -98,10 +98,10 @@ impl ReportQuery {
             ));
         }
 
-        let mut problems = request.selection().check();
-        problems.extend(self.time_zone.as_deref().and_then(check_time_zone));
+        let mut problems = request.selection().validate();
+        problems.extend(self.time_zone.as_deref().and_then(validate_time_zone));
         problems
-            .extend(request.title.iter().filter_map(|it| line_problem("title", it, TITLE_CHARS)));
+            .extend(request.title.iter().filter_map(|it| validate_single_line("title", it, MAX_TITLE_CHARS)));
         if problems.is_empty() { Ok(request) } else { Err(Problem::invalid(problems)) }
     }
 
@@ -117,7 +117,7 @@ impl ReportQuery {
         };
 
         let (field, period) = match (&self.month, &self.from, &self.to) {
-            (None, None, None) => ("month", calendar.previous(CalendarUnit::Month, now)),
+            (None, None, None) => ("month", calendar.previous_period(CalendarUnit::Month, now)),
             (Some(month), None, None) => {
                 let first = timestamp::parse_in(&format!("{}-01", month.trim()), calendar);
                 let first = first

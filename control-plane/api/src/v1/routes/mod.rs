@@ -20,8 +20,8 @@ use hyperverge_api_types::inputs;
 use hyperverge_control_core::ids::RouteId;
 use hyperverge_control_core::notification::escalation::EscalationStep;
 use hyperverge_control_core::notification::hours::Hours;
-use hyperverge_control_core::notification::limits::ESCALATION_STEPS;
-use hyperverge_control_core::notification::route::{Match, Route};
+use hyperverge_control_core::notification::limits::MAX_ESCALATION_STEPS;
+use hyperverge_control_core::notification::route::{RouteMatcher, Route};
 use hyperverge_control_core::people::Caller;
 use hyperverge_control_core::time::Timestamp;
 use hyperverge_control_store::routes::{self, ROUTES, StoredRoute};
@@ -90,9 +90,9 @@ pub(crate) struct RouteChange {
     hours: Option<Vec<Hours>>,
 }
 
-fn route_match(body: types::RouteMatch) -> Match {
+fn route_match(body: types::RouteMatch) -> RouteMatcher {
     let types::RouteMatch { labels, severity, scope, subject } = body;
-    Match { labels, severity, scope, subject }
+    RouteMatcher { labels, severity, scope, subject }
 }
 
 impl View for types::Route {
@@ -106,7 +106,7 @@ impl View for types::Route {
 
     async fn create(at: &mut Context<'_>, new: RouteBody) -> Result<StoredRoute, Problem> {
         let RouteBody { name, matches, channels, escalate, hours } = new;
-        let route = Route { name, matches: route_match(matches), channels, escalate, hours };
+        let route = Route { name, matcher: route_match(matches), channels, escalate, hours };
         let (id, now) = (hyperverge_control_base::clock::new_id(), at.now);
         Ok(StoredRoute { id, route, revision: 1, created_at: now, updated_at: now })
     }
@@ -119,7 +119,7 @@ impl View for types::Route {
         let route = row.route.clone();
         row.route = Route {
             name: change.name.unwrap_or(route.name),
-            matches: change.matches.map_or(route.matches, route_match),
+            matcher: change.matches.map_or(route.matcher, route_match),
             channels: change.channels.unwrap_or(route.channels),
             escalate: change.escalate.unwrap_or(route.escalate),
             hours: change.hours.unwrap_or(route.hours),
@@ -134,14 +134,14 @@ impl View for types::Route {
         row: &StoredRoute,
     ) -> Result<Vec<FieldProblem>, StoreError> {
         let mut unknown = Vec::new();
-        let lists: Vec<_> = row.route.channel_lists().take(ESCALATION_STEPS + 1).collect();
+        let lists: Vec<_> = row.route.channel_lists().take(MAX_ESCALATION_STEPS + 1).collect();
         for (field, names) in lists {
             for index in channels::lock_names(at.tx, at.caller.organisation, names).await? {
                 let field = format!("{field}[{index}]");
                 unknown.push(FieldProblem::new(field, "names a channel that does not exist"));
             }
         }
-        Ok(merge_problems(row.route.check(), unknown))
+        Ok(merge_problems(row.route.validate(), unknown))
     }
 
     async fn show(at: &mut Context<'_>, rows: Vec<StoredRoute>) -> Result<Vec<Self>, StoreError> {
@@ -150,7 +150,7 @@ impl View for types::Route {
             id: stored.id.as_uuid(),
             source: owners.get(&stored.id).cloned(),
             name: stored.route.name,
-            matches: stored.route.matches.into(),
+            matches: stored.route.matcher.into(),
             channels: stored.route.channels,
             escalate: stored.route.escalate.into(),
             hours: stored.route.hours.into(),

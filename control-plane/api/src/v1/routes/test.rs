@@ -13,7 +13,7 @@ use hyperverge_control_core::ids::OrganisationId;
 use hyperverge_control_core::incident::severity;
 use hyperverge_control_core::notification::check_labels;
 use hyperverge_control_core::notification::has_labels;
-use hyperverge_control_core::notification::route::{Facts, Recipients, Route, recipients};
+use hyperverge_control_core::notification::route::{IncidentAttributes, Recipients, Route, select_recipients};
 use hyperverge_control_core::notification::suppression::matching_suppression;
 use hyperverge_control_core::subject::SubjectKind;
 use hyperverge_control_core::time::Timestamp;
@@ -42,18 +42,18 @@ pub(super) async fn test(
     // Latency anomalies open a separate incident for each route's label set. Adjust the matching
     // routes so that one test incident represents all of those incidents.
     for route in routes.iter_mut().filter(|_| facts.subject == SubjectKind::Latency) {
-        if has_labels(&facts.labels, &route.matches.labels) {
-            route.matches.labels.clone_from(&facts.labels);
+        if has_labels(&facts.labels, &route.matcher.labels) {
+            route.matcher.labels.clone_from(&facts.labels);
         }
     }
 
-    let (told, mut channels, mut why) = match recipients(
+    let (told, mut channels, mut why) = match select_recipients(
         &notify,
-        routes.iter().filter(|route| route.applies_since(now).is_some()),
+        routes.iter().filter(|route| route.active_since(now).is_some()),
         &facts,
     ) {
         Recipients::Channels(names) => (RouteRecipients::Channels, names, None),
-        Recipients::Nobody { why } => (RouteRecipients::Nobody, Vec::new(), Some(why)),
+        Recipients::Nobody { reason: why } => (RouteRecipients::Nobody, Vec::new(), Some(why)),
         Recipients::Defaults => {
             let defaults = channels::defaults(&mut tx, organisation).await?;
             let names: Vec<String> = defaults.into_iter().map(|channel| channel.name).collect();
@@ -78,7 +78,7 @@ pub(super) async fn test(
         if channels.is_empty() && !disabled.is_empty() { RouteRecipients::Nobody } else { told };
 
     Ok(Json(types::RouteTestResult {
-        quiet: facts.quiet(),
+        quiet: facts.is_low_priority(),
         severity: facts.severity.into(),
         verdict: facts.verdict.into(),
         scope: facts.scope.into(),
@@ -95,7 +95,7 @@ async fn facts(
     tx: &mut Tx,
     organisation: OrganisationId,
     asked: Draft<types::RouteTest>,
-) -> Result<(Facts, Vec<String>), Problem> {
+) -> Result<(IncidentAttributes, Vec<String>), Problem> {
     let mut broken = Vec::new();
     let named = match &asked.value.monitor {
         None => None,
@@ -128,13 +128,13 @@ async fn facts(
     let labels = asked.labels.unwrap_or(own);
     let severity = asked.severity.unwrap_or_else(|| severity(verdict, scope, &labels));
     let name = asked.monitor.unwrap_or_default();
-    Ok((Facts { subject, name, labels, severity, verdict, scope }, notify))
+    Ok((IncidentAttributes { subject, name, labels, severity, verdict, scope }, notify))
 }
 
-fn judge(route: Route, facts: &Facts, now: Timestamp) -> types::RouteOutcome {
+fn judge(route: Route, facts: &IncidentAttributes, now: Timestamp) -> types::RouteOutcome {
     let mut reasons: Vec<String> =
-        route.matches.mismatches(facts).iter().map(ToString::to_string).collect();
-    if route.applies_since(now).is_none() {
+        route.matcher.mismatches(facts).iter().map(ToString::to_string).collect();
+    if route.active_since(now).is_none() {
         reasons.push("the time is outside its hours".to_owned());
     }
     types::RouteOutcome {

@@ -2,7 +2,7 @@
 
 use hyperverge_control_base::keys::Keys;
 use hyperverge_control_core::ids::{Id, OrganisationId, SecretId};
-use hyperverge_control_core::secrets::named::{NamedSecrets, USED, is_name};
+use hyperverge_control_core::secrets::named::{NamedSecrets, MAX_SECRETS_PER_RESOURCE, is_valid_name};
 use hyperverge_control_store::named_secrets::{self, uses};
 use hyperverge_control_store::{StoreError, Tx};
 use hyperverge_protocol::problem::FieldProblem;
@@ -37,18 +37,18 @@ pub(in crate::v1) async fn used(
     };
 
     let mut seen = BTreeSet::new();
-    for (field, name) in wanted.iter().filter(|(_, name)| seen.insert(name)).take(USED + 1) {
+    for (field, name) in wanted.iter().filter(|(_, name)| seen.insert(name)).take(MAX_SECRETS_PER_RESOURCE + 1) {
         let mut refuse = |rule: &str| used.problems.push(FieldProblem::new(field, rule));
         let was_there = stored.iter().flat_map(|(_, all)| all).any(|(_, other)| other == name);
         let row = match known.iter().find(|row| row.name.eq_ignore_ascii_case(name)) {
             Some(row) => Some(row.clone()),
             None if was_there => continue,
-            None if is_name(name) => named_secrets::hold(tx, organisation, name).await?,
+            None if is_valid_name(name) => named_secrets::hold(tx, organisation, name).await?,
             None => None,
         };
 
         match row.map(|row| (row.id, row.open(keys, organisation))) {
-            _ if used.ids.len() == USED => refuse(&format!("uses more than {USED} secrets")),
+            _ if used.ids.len() == MAX_SECRETS_PER_RESOURCE => refuse(&format!("uses more than {MAX_SECRETS_PER_RESOURCE} secrets")),
             None => refuse("names a secret that does not exist"),
             Some((_, Err(_))) => {
                 refuse("names a secret that cannot be decrypted; enter its value again")

@@ -8,7 +8,7 @@ use hyperverge_control_core::audit::Diff;
 use hyperverge_control_core::ids::{OrganisationId, SecretId};
 use hyperverge_control_core::people::{Caller, Role};
 use hyperverge_control_core::secrets::MARKER;
-use hyperverge_control_core::secrets::named::{NAME_RULE, is_name, normal_hosts, normal_value};
+use hyperverge_control_core::secrets::named::{NAME_RULE, is_valid_name, normalise_hosts, normalise_value};
 use hyperverge_control_core::secrets::source::SecretSource;
 use hyperverge_control_core::time::Timestamp;
 use hyperverge_control_services::secrets::{RenewError, SourceValues, renew_owners};
@@ -118,8 +118,8 @@ pub(super) fn changed(
 ) -> Result<StoredSecret, Problem> {
     let (change, mut problems) = (&draft.value, Vec::new());
     row.name = change.name.as_deref().map_or(row.name, |name| name.trim().to_owned());
-    problems.extend((!is_name(&row.name)).then(|| FieldProblem::new("name", NAME_RULE)));
-    match change.hosts.as_deref().map(normal_hosts) {
+    problems.extend((!is_valid_name(&row.name)).then(|| FieldProblem::new("name", NAME_RULE)));
+    match change.hosts.as_deref().map(normalise_hosts) {
         Some(Ok(hosts)) => row.hosts = hosts,
         Some(Err(more)) => problems.extend(more),
         None => {}
@@ -162,7 +162,7 @@ fn new_value(
             None => Err(refused("source", "can only be set by an admin")),
         },
         (None, Some(value)) => {
-            normal_value(value).map(Some).map_err(|rule| refused("value", &rule.to_string()))
+            normalise_value(value).map(Some).map_err(|rule| refused("value", &rule.to_string()))
         }
         (None, None) if row.sealed_value.is_empty() => {
             Err(refused("value", "must be the secret itself, or give a `source`"))

@@ -6,7 +6,7 @@ use hyperverge_api_types::NewNamedSecret;
 use hyperverge_control_core::people::Caller;
 use hyperverge_control_core::secrets::MARKER;
 use hyperverge_control_core::secrets::named::{
-    NamedSecret, NamedSecrets, normal_hosts, normal_value,
+    NamedSecret, NamedSecrets, normalise_hosts, normalise_value,
 };
 use hyperverge_protocol::problem::FieldProblem;
 
@@ -32,10 +32,10 @@ pub(in crate::v1) async fn unstored(
         let fetched = source.and_then(|it| read.get(&it.parse().ok()?).cloned()).transpose();
         let fetched = fetched.map_err(|why| refused("source", format!("cannot be read: {why}")))?;
         let Some(value) = value.filter(|value| value != MARKER).or(fetched) else { continue };
-        let value = normal_value(&value).map_err(|rule| refused("value", rule.to_string()))?;
+        let value = normalise_value(&value).map_err(|rule| refused("value", rule.to_string()))?;
         let first =
             |problems: Vec<FieldProblem>| problems.into_iter().take(1).map(|it| it.rule).collect();
-        let hosts = normal_hosts(&hosts).map_err(|problems| refused("hosts", first(problems)))?;
+        let hosts = normalise_hosts(&hosts).map_err(|problems| refused("hosts", first(problems)))?;
         let name = name.trim().to_owned();
         secrets.insert(name.to_ascii_lowercase(), NamedSecret { name, hosts, value });
     }

@@ -82,7 +82,7 @@ async fn preview(
     body: JsonBody,
 ) -> Result<Json<PreviewView>, Problem> {
     let page: StatusPage = body.read::<PageBody>()?.into();
-    let problems = page.check();
+    let problems = page.validate();
     if !problems.is_empty() {
         return Err(Problem::invalid(problems));
     }

@@ -16,7 +16,7 @@ pub(super) async fn hashed(
     stored: Option<&PagePassword>,
     problems: &mut Vec<FieldProblem>,
 ) -> Result<Option<PagePassword>, Problem> {
-    let change = PasswordChange::of(text.as_deref(), remove == Some(true), stored.is_some());
+    let change = PasswordChange::from_request(text.as_deref(), remove == Some(true), stored.is_some());
     let is_set = change == Ok(PasswordChange::Set);
     problems.extend(change.err());
     let Some(text) = text.filter(|_| is_set) else { return Ok(None) };

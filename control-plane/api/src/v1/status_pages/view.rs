@@ -8,7 +8,7 @@ use http::HeaderValue;
 use hyperverge_api_types as types;
 use hyperverge_control_core::people::Caller;
 use hyperverge_control_core::secrets::MARKER;
-use hyperverge_control_core::status_page::{StatusPage, renamed_parts};
+use hyperverge_control_core::status_page::{StatusPage, renamed_components};
 use hyperverge_control_core::time::Timestamp;
 use hyperverge_control_store::status_pages::{self, STATUS_PAGES, StoredPage, former_names};
 use hyperverge_control_store::{StoreError, Table, Tx, monitors, references, regions};
@@ -43,7 +43,7 @@ impl View for types::StatusPage {
         at: &mut Context<'_>,
         row: &StoredPage,
     ) -> Result<Vec<FieldProblem>, StoreError> {
-        let mut problems = row.page.check();
+        let mut problems = row.page.validate();
         if !is_slug(&row.page.name) {
             // Older versions accepted any name, so only reject an invalid name if it has changed.
             let stored = STATUS_PAGES.get(at.tx, at.caller.organisation, row.id).await?;
@@ -77,12 +77,12 @@ impl View for types::StatusPage {
         if before.page.name != row.page.name {
             former_names::keep(at.tx, at.caller.organisation, before).await?;
         }
-        let renamed = renamed_parts(&before.page, &row.page);
+        let renamed = renamed_components(&before.page, &row.page);
         status_pages::rename_parts(at.tx, at.caller.organisation, row.id, &renamed).await
     }
 
     async fn show(at: &mut Context<'_>, rows: Vec<StoredPage>) -> Result<Vec<Self>, StoreError> {
-        let named: BTreeSet<String> = rows.iter().flat_map(|row| row.page.monitors()).collect();
+        let named: BTreeSet<String> = rows.iter().flat_map(|row| row.page.monitor_names()).collect();
         let known =
             monitors::ids_of(at.tx, at.caller.organisation, named.into_iter().collect()).await?;
         let is_unknown = |name: &String| !known.contains_key(name);
@@ -91,7 +91,7 @@ impl View for types::StatusPage {
         let show = |stored: StoredPage| Self {
             source: owners.get(&stored.id).cloned(),
             id: stored.id.as_uuid(),
-            unknown_monitors: stored.page.monitors().into_iter().filter(is_unknown).collect(),
+            unknown_monitors: stored.page.monitor_names().into_iter().filter(is_unknown).collect(),
             name: stored.page.name,
             title: stored.page.title,
             published: stored.page.published,
@@ -130,12 +130,12 @@ async fn unknown_names(
     page: &StatusPage,
     stored: &StatusPage,
 ) -> Result<Vec<FieldProblem>, StoreError> {
-    let (organisation, named, kept) = (at.caller.organisation, page.monitors(), stored.monitors());
+    let (organisation, named, kept) = (at.caller.organisation, page.monitor_names(), stored.monitor_names());
     references::hold(at.tx, organisation, named.difference(&kept).cloned().collect()).await?;
     let known = monitors::ids_of(at.tx, organisation, named.into_iter().collect()).await?;
 
     let mut problems = Vec::new();
-    for (field, part) in page.part_fields() {
+    for (field, part) in page.components_with_paths() {
         for (place, name) in part.monitors.iter().enumerate() {
             if !known.contains_key(name) && !kept.contains(name) {
                 let rule = "names a monitor that does not exist";

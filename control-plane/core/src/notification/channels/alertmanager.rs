@@ -4,14 +4,14 @@
 //! in an annotation. It drops alerts that aren't resent, so [`Channel::refresh_request`] resends
 //! them all. It also routes by label, so the members of a group are sent separately.
 
-use super::webhook::check_url;
-use super::words::{ended_at, lists, page, summary};
-use super::{Channel, FieldForm, KindInfo, SecretText, check_key, check_line};
-use crate::notification::limits::ALERTMANAGER_TEXT_CHARS;
+use super::webhook::validate_url;
+use super::words::{alert_resolved_at, format_lists, page_url, format_summary};
+use super::{Channel, ConfigFieldType, KindInfo, SecretText, validate_key, validate_password};
+use crate::notification::limits::MAX_ALERTMANAGER_TEXT_CHARS;
 use crate::notification::{
-    AttemptResult, Content, HttpAnswer, HttpRequest, Notice, Outgoing, Payload,
+    AttemptResult, Content, HttpResponse, HttpRequest, Notice, OutgoingMessage, Payload,
 };
-use crate::secrets::Form;
+use crate::secrets::FieldFormat;
 use crate::time::{TimeDelta, Timestamp};
 use hyperverge_protocol::json::trimmed;
 use hyperverge_protocol::problem::FieldProblem;
@@ -19,7 +19,7 @@ use serde::{Deserialize, Serialize};
 use serde_json::{Map, Value, json};
 
 /// How long Alertmanager keeps an alert after it was last sent. Alerts are resent every minute.
-const LASTS_MS: TimeDelta = TimeDelta::from_mins(4);
+const ALERT_TTL: TimeDelta = TimeDelta::from_mins(4);
 
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(deny_unknown_fields)]
@@ -41,43 +41,43 @@ impl AlertmanagerConfig {
     pub(super) const INFO: KindInfo = KindInfo {
         example: r#"{"url": "https://alertmanager.example.com"}"#,
         fields: &[
-            ("url", FieldForm::Url),
-            ("token", FieldForm::Optional(&FieldForm::Key)),
-            ("username", FieldForm::Optional(&FieldForm::Key)),
-            ("password", FieldForm::Optional(&FieldForm::Line)),
+            ("url", ConfigFieldType::Url),
+            ("token", ConfigFieldType::Optional(&ConfigFieldType::Key)),
+            ("username", ConfigFieldType::Optional(&ConfigFieldType::Key)),
+            ("password", ConfigFieldType::Optional(&ConfigFieldType::Password)),
         ],
         // Send every change, because Alertmanager does its own grouping.
-        is_read: false,
-        forgets: true,
-        ..KindInfo::PLAIN
+        is_human_facing: false,
+        alerts_expire: true,
+        ..KindInfo::DEFAULT
     };
 
-    fn post(&self, alerts: &[Value]) -> HttpRequest {
+    fn alerts_request(&self, alerts: &[Value]) -> HttpRequest {
         let url = format!("{}/api/v2/alerts", self.url.trim_end_matches('/'));
         let request = HttpRequest::new(url, &json!(alerts));
         match (&self.token, &self.username, &self.password) {
-            (Some(token), ..) => request.authorized(format!("Bearer {}", token.trim())),
-            (None, Some(username), Some(password)) => request.with_password(username, password),
+            (Some(token), ..) => request.with_authorization(format!("Bearer {}", token.trim())),
+            (None, Some(username), Some(password)) => request.with_basic_auth(username, password),
             _ => request,
         }
     }
 }
 
 impl Channel for AlertmanagerConfig {
-    fn check(&self) -> Vec<FieldProblem> {
-        let mut problems = check_url(&self.url);
-        problems.extend(self.token.as_ref().and_then(|token| check_key("config.token", token)));
-        problems.extend(self.username.as_ref().and_then(|name| check_key("config.username", name)));
-        problems.extend(self.password.as_ref().and_then(|it| check_line("config.password", it)));
+    fn validate(&self) -> Vec<FieldProblem> {
+        let mut problems = validate_url(&self.url);
+        problems.extend(self.token.as_ref().and_then(|token| validate_key("config.token", token)));
+        problems.extend(self.username.as_ref().and_then(|name| validate_key("config.username", name)));
+        problems.extend(self.password.as_ref().and_then(|password| validate_password("config.password", password)));
 
-        let rule = match (&self.token, &self.username, &self.password) {
+        let error = match (&self.token, &self.username, &self.password) {
             (_, Some(_), None) | (_, None, Some(_)) => {
                 Some("and config.password must be set together")
             }
             (Some(_), Some(_), _) => Some("must not be set together with config.token"),
             _ => None,
         };
-        problems.extend(rule.map(|rule| FieldProblem::new("config.username", rule)));
+        problems.extend(error.map(|message| FieldProblem::new("config.username", message)));
         problems
     }
 
@@ -85,7 +85,7 @@ impl Channel for AlertmanagerConfig {
         let secrets = [("config.token", &mut self.token), ("config.password", &mut self.password)];
         let secrets = secrets.into_iter().filter_map(|(field, text)| Some((field, text.as_mut()?)));
         secrets
-            .map(|(field, text)| SecretText { field: field.into(), form: Form::Secret, text })
+            .map(|(field, text)| SecretText { field: field.into(), form: FieldFormat::Secret, text })
             .collect()
     }
 
@@ -93,79 +93,79 @@ impl Channel for AlertmanagerConfig {
         Some(&self.url)
     }
 
-    fn payload(&self, outgoing: &Outgoing) -> Payload {
-        let alert = alert(outgoing);
+    fn payload(&self, outgoing: &OutgoingMessage) -> Payload {
+        let alert = build_alert(outgoing);
         let now = match &outgoing.content {
-            Content::Notice(_, circumstances) => circumstances.now,
+            Content::Notice(_, context) => context.now,
             Content::Test { at } => *at,
         };
 
-        let mut alerts = vec![lasting(alert.clone(), now)];
+        let mut alerts = vec![with_expiry(alert.clone(), now)];
         // Changing the severity label creates a new alert, so resolve the old alert.
         if let Some(old) =
             outgoing.reference.as_ref().filter(|old| old["labels"] != alert["labels"])
         {
-            alerts.push(ended(old.clone(), now));
+            alerts.push(mark_resolved(old.clone(), now));
         }
-        Payload::Http(self.post(&alerts))
+        Payload::Http(self.alerts_request(&alerts))
     }
 
-    fn judge(&self, answer: HttpAnswer) -> AttemptResult {
-        answer.refused_by_status()
+    fn classify_response(&self, response: HttpResponse) -> AttemptResult {
+        response.classify_strict()
     }
 
-    fn reference(&self, outgoing: &Outgoing, _: &str) -> Option<Value> {
-        matches!(outgoing.content, Content::Notice(..)).then(|| alert(outgoing))
+    fn extract_reference(&self, outgoing: &OutgoingMessage, _: &str) -> Option<Value> {
+        matches!(outgoing.content, Content::Notice(..)).then(|| build_alert(outgoing))
     }
 
-    fn remind(&self, references: Vec<Value>, now: Timestamp) -> Option<HttpRequest> {
-        let alerts: Vec<Value> = references.into_iter().map(|alert| lasting(alert, now)).collect();
-        (!alerts.is_empty()).then(|| self.post(&alerts))
+    fn refresh_request(&self, references: Vec<Value>, now: Timestamp) -> Option<HttpRequest> {
+        let alerts: Vec<Value> = references.into_iter().map(|alert| with_expiry(alert, now)).collect();
+        (!alerts.is_empty()).then(|| self.alerts_request(&alerts))
     }
 }
 
 /// Builds the alert's JSON. `endsAt` is only set if the incident is resolved.
-fn alert(outgoing: &Outgoing) -> Value {
-    let words = &outgoing.message;
-    let text = [summary(words), lists(words)].join("\n\n");
-    let text: String = text.trim_end().chars().take(ALERTMANAGER_TEXT_CHARS).collect();
+fn build_alert(outgoing: &OutgoingMessage) -> Value {
+    let message = &outgoing.message;
+    let text = [format_summary(message), format_lists(message)].join("\n\n");
+    let text: String = text.trim_end().chars().take(MAX_ALERTMANAGER_TEXT_CHARS).collect();
     let mut alert = json!({
         "labels": { "alertname": "HyperVergeTest", "severity": "info" },
-        "annotations": { "summary": words.headline, "description": text },
+        "annotations": { "summary": message.headline, "description": text },
     });
-    if let Some(page) = page(words) {
+    if let Some(page) = page_url(message) {
         alert["generatorURL"] = json!(page);
     }
 
     let Content::Notice(notice, _) = &outgoing.content else { return alert };
-    let (old, ended_at) = (outgoing.reference.as_ref(), ended_at(outgoing));
+    let (old, ended_at) = (outgoing.reference.as_ref(), alert_resolved_at(outgoing));
     // Reuse the existing labels on resolution even if the severity differs, so that the existing
     // alert is resolved.
-    let same =
+    let existing =
         old.filter(|old| ended_at.is_some() || old["labels"]["severity"] == json!(notice.severity));
-    alert["labels"] = same.map_or_else(|| labels(notice), |old| old["labels"].clone());
-    alert["startsAt"] = json!(time(notice.started_at_ms));
+    alert["labels"] = existing.map_or_else(|| alert_labels(notice), |old| old["labels"].clone());
+    alert["startsAt"] = json!(format_timestamp(notice.started_at));
     if let Some(runbook) = &notice.runbook {
         alert["annotations"]["runbook_url"] = json!(runbook);
     }
     if let Some(at) = ended_at {
-        alert["endsAt"] = json!(time(at));
+        alert["endsAt"] = json!(format_timestamp(at));
     }
     alert
 }
 
 /// Builds the alert's labels from the incident. Includes the monitor's labels so that Alertmanager
 /// can route on them.
-fn labels(notice: &Notice) -> Value {
+fn alert_labels(notice: &Notice) -> Value {
     let sanitise = |name: &str| {
-        let letter = |c: char| if c.is_ascii_alphanumeric() { c } else { '_' };
-        let name: String = name.chars().map(letter).collect();
+        let sanitise_char = |c: char| if c.is_ascii_alphanumeric() { c } else { '_' };
+        let name: String = name.chars().map(sanitise_char).collect();
         if name.starts_with(|c: char| c.is_ascii_digit()) { format!("_{name}") } else { name }
     };
 
-    let own = notice.labels.iter().filter(|(_, value)| !value.is_empty());
+    let monitor_labels = notice.labels.iter().filter(|(_, value)| !value.is_empty());
     let mut labels: Map<String, Value> =
-        own.map(|(label, value)| (sanitise(label), json!(value))).collect();
+        monitor_labels.map(|(label, value)| (sanitise(label), json!(value))).collect();
     labels.insert("alertname".to_owned(), json!("HyperVergeIncident"));
     labels.insert("incident".to_owned(), json!(notice.incident_id));
     labels.insert("severity".to_owned(), json!(notice.severity));
@@ -174,19 +174,19 @@ fn labels(notice: &Notice) -> Value {
 }
 
 /// Sets an open alert's expiry far enough ahead that it lasts until the next refresh.
-fn lasting(mut alert: Value, now: Timestamp) -> Value {
+fn with_expiry(mut alert: Value, now: Timestamp) -> Value {
     if alert["endsAt"].is_null() {
-        alert["endsAt"] = json!(time(now.saturating_add(LASTS_MS)));
+        alert["endsAt"] = json!(format_timestamp(now.saturating_add(ALERT_TTL)));
     }
     alert
 }
 
-fn ended(mut alert: Value, now: Timestamp) -> Value {
-    alert["endsAt"] = json!(time(now));
+fn mark_resolved(mut alert: Value, now: Timestamp) -> Value {
+    alert["endsAt"] = json!(format_timestamp(now));
     alert
 }
 
-fn time(ms: Timestamp) -> String {
+fn format_timestamp(ms: Timestamp) -> String {
     let digits = if ms % TimeDelta::from_secs(1) == TimeDelta::ZERO { 0 } else { 3 };
     format!("{:.digits$}+00:00", hyperverge_protocol::date::utc(ms.as_millis()))
 }

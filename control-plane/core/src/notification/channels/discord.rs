@@ -1,13 +1,13 @@
 //! The `discord` channel, which posts to a Discord channel through a webhook.
 
-use super::webhook::check_url;
-use super::words::{escape_markdown, fitted, lists, look, page, sender, summary};
-use super::{Channel, FieldForm, KindInfo, SecretText};
+use super::webhook::validate_url;
+use super::words::{escape_markdown, escape_and_truncate, format_lists, display_urgency, page_url, footer_text, format_summary};
+use super::{Channel, ConfigFieldType, KindInfo, SecretText};
 use crate::notification::limits::{
-    DISCORD_FOOTER_CHARS, DISCORD_POST_CHARS, DISCORD_TEXT_CHARS, DISCORD_TITLE_CHARS,
+    MAX_DISCORD_FOOTER_CHARS, MAX_DISCORD_POST_CHARS, MAX_DISCORD_TEXT_CHARS, MAX_DISCORD_TITLE_CHARS,
 };
-use crate::notification::{AttemptResult, HttpAnswer, HttpRequest, Link, Outgoing, Payload};
-use crate::secrets::{Form, MARKER};
+use crate::notification::{AttemptResult, HttpResponse, HttpRequest, Link, OutgoingMessage, Payload};
+use crate::secrets::{FieldFormat, MARKER};
 use hyperverge_protocol::egress::parse_url;
 use hyperverge_protocol::json::trimmed;
 use hyperverge_protocol::problem::FieldProblem;
@@ -15,7 +15,7 @@ use serde::{Deserialize, Serialize};
 use serde_json::{Value, json};
 
 /// Discord's error code for a message sent to a forum channel without a thread.
-const NEEDS_POST: &str = "220001";
+const MISSING_THREAD_ERROR_CODE: &str = "220001";
 
 /// Discord webhook settings. Anyone with the URL can post, so everything after the host is secret.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
@@ -31,116 +31,116 @@ pub struct DiscordConfig {
 impl DiscordConfig {
     pub(super) const INFO: KindInfo = KindInfo {
         example: r#"{"url": "https://discord.com/api/webhooks/…/…"}"#,
-        fields: &[("url", FieldForm::Url), ("forum", FieldForm::Optional(&FieldForm::Flag))],
-        ..KindInfo::PLAIN
+        fields: &[("url", ConfigFieldType::Url), ("forum", ConfigFieldType::Optional(&ConfigFieldType::Flag))],
+        ..KindInfo::DEFAULT
     };
 
     /// Returns the ID of the incident's forum thread, which is also the ID of its first message.
-    fn post<'a>(&self, outgoing: &'a Outgoing) -> Option<&'a str> {
+    fn thread_id<'a>(&self, outgoing: &'a OutgoingMessage) -> Option<&'a str> {
         outgoing.reference.as_ref().and_then(Value::as_str).filter(|_| self.forum)
     }
 }
 
 impl Channel for DiscordConfig {
-    fn check(&self) -> Vec<FieldProblem> {
-        let problems = check_url(&self.url);
-        if !problems.is_empty() || may_be_webhook(&self.url) {
+    fn validate(&self) -> Vec<FieldProblem> {
+        let problems = validate_url(&self.url);
+        if !problems.is_empty() || looks_like_webhook_url(&self.url) {
             return problems;
         }
-        let rule = "must be the whole URL of a webhook, \
+        let error = "must be the whole URL of a webhook, \
                     such as https://discord.com/api/webhooks/123/abc";
-        vec![FieldProblem::new("config.url", rule)]
+        vec![FieldProblem::new("config.url", error)]
     }
 
     fn secrets(&mut self) -> Vec<SecretText<'_>> {
-        vec![SecretText { field: "config.url".into(), form: Form::AfterHost, text: &mut self.url }]
+        vec![SecretText { field: "config.url".into(), form: FieldFormat::SecretPathUrl, text: &mut self.url }]
     }
 
     fn destination(&self) -> Option<&str> {
         Some(&self.url)
     }
 
-    fn payload(&self, outgoing: &Outgoing) -> Payload {
+    fn payload(&self, outgoing: &OutgoingMessage) -> Payload {
         // Set `wait` so that Discord only responds once it has stored the message.
         let url = parse_url(&self.url).map(|mut url| {
             url.query_pairs_mut().append_pair("wait", "true");
-            url.query_pairs_mut().extend_pairs(self.post(outgoing).map(|id| ("thread_id", id)));
+            url.query_pairs_mut().extend_pairs(self.thread_id(outgoing).map(|id| ("thread_id", id)));
             url.to_string()
         });
         let url = url.unwrap_or_else(|_| self.url.clone());
 
-        let mut message = message(outgoing);
-        if self.forum && self.post(outgoing).is_none() {
+        let mut message = build_message(outgoing);
+        if self.forum && self.thread_id(outgoing).is_none() {
             // Omit the status tag from the thread name, because the name can't be changed later.
             let headline = &outgoing.message.headline;
             let topic = headline.split_once("] ").map_or(headline.as_str(), |(_, topic)| topic);
-            message["thread_name"] = json!(fitted(topic, DISCORD_POST_CHARS, |_| None));
+            message["thread_name"] = json!(escape_and_truncate(topic, MAX_DISCORD_POST_CHARS, |_| None));
         }
         Payload::Http(HttpRequest::new(url, &message))
     }
 
-    fn reads_answers(&self) -> bool {
+    fn needs_response_body(&self) -> bool {
         true
     }
 
-    fn reference(&self, outgoing: &Outgoing, answer: &str) -> Option<Value> {
-        let said: Value = serde_json::from_str(answer).ok()?;
-        let id = said["id"].as_str().filter(|id| id.bytes().all(|b| b.is_ascii_digit()))?;
+    fn extract_reference(&self, outgoing: &OutgoingMessage, response_body: &str) -> Option<Value> {
+        let response: Value = serde_json::from_str(response_body).ok()?;
+        let id = response["id"].as_str().filter(|id| id.bytes().all(|b| b.is_ascii_digit()))?;
         outgoing.reference.is_none().then(|| json!(id))
     }
 
     /// Edits the incident's first message to show the current state, since webhooks can't reply to
     /// messages.
-    fn follow_up(&self, outgoing: &Outgoing) -> Option<HttpRequest> {
+    fn follow_up_request(&self, outgoing: &OutgoingMessage) -> Option<HttpRequest> {
         let id = outgoing.reference.as_ref()?.as_str()?;
         let mut url = parse_url(&self.url).ok()?;
         url.path_segments_mut().ok()?.pop_if_empty().extend(["messages", id]);
         if self.forum {
             url.query_pairs_mut().append_pair("thread_id", id);
         }
-        let request = HttpRequest::new(url.to_string(), &message(outgoing));
+        let request = HttpRequest::new(url.to_string(), &build_message(outgoing));
         Some(HttpRequest { method: "PATCH", ..request })
     }
 
-    fn judge(&self, answer: HttpAnswer) -> AttemptResult {
-        match answer.status {
+    fn classify_response(&self, response: HttpResponse) -> AttemptResult {
+        match response.status {
             // Stop sending, because Discord bans IP addresses that keep causing these errors.
             401 | 403 | 404 => {
-                let why = format!("the webhook does not exist in Discord ({})", answer.why);
-                AttemptResult::Gone { why }
+                let error = format!("the webhook does not exist in Discord ({})", response.description);
+                AttemptResult::Gone { error }
             }
-            400 if answer.body.contains(NEEDS_POST) => AttemptResult::Rejected {
-                why: format!("the channel is a forum, so set `forum` to true ({})", answer.why),
+            400 if response.body.contains(MISSING_THREAD_ERROR_CODE) => AttemptResult::Rejected {
+                error: format!("the channel is a forum, so set `forum` to true ({})", response.description),
             },
-            _ => answer.refused_by_status(),
+            _ => response.classify_strict(),
         }
     }
 }
 
-fn may_be_webhook(url: &str) -> bool {
+fn looks_like_webhook_url(url: &str) -> bool {
     let Ok(url) = parse_url(url) else { return false };
     let path = url.path().trim_matches('/');
     let ids = path.split_once("webhooks/").map(|(_, ids)| ids);
     path == MARKER || ids.is_some_and(|ids| ids.split('/').filter(|id| !id.is_empty()).count() == 2)
 }
 
-fn message(outgoing: &Outgoing) -> Value {
-    let words = &outgoing.message;
+fn build_message(outgoing: &OutgoingMessage) -> Value {
+    let content = &outgoing.message;
     let link = |link: &Link| format!("[{}]({})  ", link.label, link.url.replace(')', "%29"));
-    let links: String = words.actions.iter().map(link).collect();
-    let text = [summary(words), lists(words)].join("\n\n");
+    let links: String = content.actions.iter().map(link).collect();
+    let text = [format_summary(content), format_lists(content)].join("\n\n");
     let text =
-        fitted(text.trim_end(), DISCORD_TEXT_CHARS.saturating_sub(links.len()), escape_markdown);
+        escape_and_truncate(text.trim_end(), MAX_DISCORD_TEXT_CHARS.saturating_sub(links.len()), escape_markdown);
 
     let mut embed = json!({
-        "title": fitted(&words.headline, DISCORD_TITLE_CHARS, escape_markdown),
+        "title": escape_and_truncate(&content.headline, MAX_DISCORD_TITLE_CHARS, escape_markdown),
         // The incident link is omitted here, because the title already links to it.
         "description": format!("{links}\n{text}").trim_start(),
-        "color": look(outgoing).colour(),
+        "color": display_urgency(outgoing).colour(),
         // Footers don't support Markdown, so they need no escaping.
-        "footer": { "text": fitted(&sender(outgoing), DISCORD_FOOTER_CHARS, |_| None) },
+        "footer": { "text": escape_and_truncate(&footer_text(outgoing), MAX_DISCORD_FOOTER_CHARS, |_| None) },
     });
-    if let Some(page) = page(words) {
+    if let Some(page) = page_url(content) {
         embed["url"] = json!(page);
     }
     json!({ "allowed_mentions": { "parse": [] }, "embeds": [embed] })

@@ -1,8 +1,8 @@
 //! The `email` channel, which sends through the operator's SMTP server.
 
-use super::{Channel, FieldForm, KindInfo, list};
-use crate::notification::limits::{EMAIL_BYTES, EMAIL_RECIPIENTS};
-use crate::notification::{Outgoing, Payload};
+use super::{Channel, ConfigFieldType, KindInfo, string_or_list};
+use crate::notification::limits::{MAX_EMAIL_BYTES, MAX_EMAIL_RECIPIENTS};
+use crate::notification::{OutgoingMessage, Payload};
 use hyperverge_protocol::problem::FieldProblem;
 use serde::{Deserialize, Serialize};
 
@@ -10,21 +10,21 @@ use serde::{Deserialize, Serialize};
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(deny_unknown_fields)]
 pub struct EmailConfig {
-    #[serde(deserialize_with = "list")]
+    #[serde(deserialize_with = "string_or_list")]
     pub to: Vec<String>,
 }
 
 impl EmailConfig {
     pub(super) const INFO: KindInfo = KindInfo {
         example: r#"{"to": ["somebody@example.com"]}"#,
-        fields: &[("to", FieldForm::Addresses)],
-        ..KindInfo::PLAIN
+        fields: &[("to", ConfigFieldType::EmailAddresses)],
+        ..KindInfo::DEFAULT
     };
 }
 
 impl Channel for EmailConfig {
-    fn check(&self) -> Vec<FieldProblem> {
-        check_recipients(&self.to, "config.to")
+    fn validate(&self) -> Vec<FieldProblem> {
+        validate_recipients(&self.to, "config.to")
     }
 
     fn recipients(&self) -> Vec<String> {
@@ -35,21 +35,21 @@ impl Channel for EmailConfig {
         None
     }
 
-    fn payload(&self, _: &Outgoing) -> Payload {
-        Payload::Mail
+    fn payload(&self, _: &OutgoingMessage) -> Payload {
+        Payload::Email
     }
 }
 
-pub(crate) fn check_recipients(to: &[String], field: &str) -> Vec<FieldProblem> {
-    if !(1..=EMAIL_RECIPIENTS).contains(&to.len()) {
-        let rule = format!("must hold 1 to {EMAIL_RECIPIENTS} addresses");
-        return vec![FieldProblem::new(field, rule)];
+pub(crate) fn validate_recipients(to: &[String], field: &str) -> Vec<FieldProblem> {
+    if !(1..=MAX_EMAIL_RECIPIENTS).contains(&to.len()) {
+        let message = format!("must hold 1 to {MAX_EMAIL_RECIPIENTS} addresses");
+        return vec![FieldProblem::new(field, message)];
     }
 
     let mut problems = Vec::new();
     for (index, address) in to.iter().enumerate() {
         let field = format!("{field}[{index}]");
-        if !is_address(address) {
+        if !is_email_address(address) {
             problems.push(FieldProblem::new(field, "must be an e-mail address"));
         } else if to[..index].iter().any(|other| other.eq_ignore_ascii_case(address)) {
             problems.push(FieldProblem::new(field, "must not repeat"));
@@ -62,9 +62,9 @@ pub(crate) fn check_recipients(to: &[String], field: &str) -> Vec<FieldProblem> 
 ///
 /// Quoted local parts, comments and address literals are valid but not used for notifications in
 /// practice. Rejecting them prevents header and SMTP command injection.
-pub(crate) fn is_address(text: &str) -> bool {
+pub(crate) fn is_email_address(text: &str) -> bool {
     let Some((local, domain)) = text.rsplit_once('@') else { return false };
-    let atom = |b: u8| b.is_ascii_alphanumeric() || b"!#$%&'*+-/=?^_`{|}~.".contains(&b);
+    let is_atom_char = |b: u8| b.is_ascii_alphanumeric() || b"!#$%&'*+-/=?^_`{|}~.".contains(&b);
     let is_valid_label = |label: &str| {
         (1..=63).contains(&label.len())
             && label.bytes().all(|b| b.is_ascii_alphanumeric() || b == b'-')
@@ -72,9 +72,9 @@ pub(crate) fn is_address(text: &str) -> bool {
             && !label.ends_with('-')
     };
 
-    text.len() <= EMAIL_BYTES
+    text.len() <= MAX_EMAIL_BYTES
         && (1..=64).contains(&local.len())
-        && local.bytes().all(atom)
+        && local.bytes().all(is_atom_char)
         && local.split('.').all(|part| !part.is_empty())
         && domain.split('.').all(is_valid_label)
 }
@@ -84,21 +84,21 @@ mod tests {
     use crate::notification::{ChannelConfig, ChannelKind};
     use serde_json::json;
 
-    fn fields(config: serde_json::Value) -> Vec<String> {
-        let problems = ChannelConfig::read(ChannelKind::Email, config).expect_err("refused");
+    fn invalid_fields(config: serde_json::Value) -> Vec<String> {
+        let problems = ChannelConfig::parse(ChannelKind::Email, config).expect_err("refused");
         problems.into_iter().map(|problem| problem.field).collect()
     }
 
     #[test]
-    fn an_address_that_could_break_a_header_is_refused_by_its_index() {
-        let good = json!({"to": ["on-call@example.com", "a.b+c@localhost", "x'y@sub.example.org"]});
-        assert!(ChannelConfig::read(ChannelKind::Email, good).is_ok());
-        let typed =
-            ChannelConfig::read(ChannelKind::Email, json!({"to": " a@b.example, c@b.example"}));
-        let recipients = typed.map(|config| config.recipients());
+    fn invalid_recipient_is_reported_by_index() {
+        let valid = json!({"to": ["on-call@example.com", "a.b+c@localhost", "x'y@sub.example.org"]});
+        assert!(ChannelConfig::parse(ChannelKind::Email, valid).is_ok());
+        let comma_separated =
+            ChannelConfig::parse(ChannelKind::Email, json!({"to": " a@b.example, c@b.example"}));
+        let recipients = comma_separated.map(|config| config.recipients());
         assert_eq!(recipients, Ok(vec!["a@b.example".to_owned(), "c@b.example".to_owned()]));
 
-        for bad in [
+        for invalid in [
             "",
             "a",
             "@example.com",
@@ -118,10 +118,10 @@ mod tests {
             "a,b@example.com",
             "a@example.com,",
         ] {
-            let found = fields(json!({ "to": ["ok@example.com", bad] }));
-            assert_eq!(found, ["config.to[1]"], "{bad:?}");
+            let errors = invalid_fields(json!({ "to": ["ok@example.com", invalid] }));
+            assert_eq!(errors, ["config.to[1]"], "{invalid:?}");
         }
-        assert_eq!(fields(json!({"to": []})), ["config.to"]);
-        assert_eq!(fields(json!({"to": ["a@b", "A@B"]})), ["config.to[1]"]);
+        assert_eq!(invalid_fields(json!({"to": []})), ["config.to"]);
+        assert_eq!(invalid_fields(json!({"to": ["a@b", "A@B"]})), ["config.to[1]"]);
     }
 }

@@ -1,12 +1,12 @@
 //! The `google_chat` channel, which posts cards to a Google Chat space through a webhook, with one
 //! thread per incident.
 
-use super::webhook::check_url;
-use super::words::{fitted, links, lists, sender, summary};
-use super::{Channel, FieldForm, KindInfo, SecretText};
-use crate::notification::limits::{CHAT_TEXT_CHARS, CHAT_TITLE_CHARS};
-use crate::notification::{AttemptResult, Content, HttpAnswer, HttpRequest, Outgoing, Payload};
-use crate::secrets::Form;
+use super::webhook::validate_url;
+use super::words::{escape_and_truncate, message_links, format_lists, footer_text, format_summary};
+use super::{Channel, ConfigFieldType, KindInfo, SecretText};
+use crate::notification::limits::{MAX_CHAT_TEXT_CHARS, MAX_CHAT_TITLE_CHARS};
+use crate::notification::{AttemptResult, Content, HttpResponse, HttpRequest, OutgoingMessage, Payload};
+use crate::secrets::FieldFormat;
 use hyperverge_protocol::egress::parse_url;
 use hyperverge_protocol::json::trimmed;
 use hyperverge_protocol::problem::FieldProblem;
@@ -25,28 +25,28 @@ pub struct GoogleChatConfig {
 impl GoogleChatConfig {
     pub(super) const INFO: KindInfo = KindInfo {
         example: r#"{"url": "https://chat.googleapis.com/v1/spaces/…/messages?key=…&token=…"}"#,
-        fields: &[("url", FieldForm::Url)],
-        ..KindInfo::PLAIN
+        fields: &[("url", ConfigFieldType::Url)],
+        ..KindInfo::DEFAULT
     };
 }
 
 impl Channel for GoogleChatConfig {
-    fn check(&self) -> Vec<FieldProblem> {
-        check_url(&self.url)
+    fn validate(&self) -> Vec<FieldProblem> {
+        validate_url(&self.url)
     }
 
     fn secrets(&mut self) -> Vec<SecretText<'_>> {
-        vec![SecretText { field: "config.url".into(), form: Form::AfterHost, text: &mut self.url }]
+        vec![SecretText { field: "config.url".into(), form: FieldFormat::SecretPathUrl, text: &mut self.url }]
     }
 
     fn destination(&self) -> Option<&str> {
         Some(&self.url)
     }
 
-    fn payload(&self, outgoing: &Outgoing) -> Payload {
-        let (mut url, mut body) = (self.url.clone(), message(outgoing));
+    fn payload(&self, outgoing: &OutgoingMessage) -> Payload {
+        let (mut url, mut body) = (self.url.clone(), build_message(outgoing));
         if let (Content::Notice(notice, _), Ok(mut parsed)) = (&outgoing.content, parse_url(&url))
-            && notice.collected.is_none()
+            && notice.digest.is_none()
         {
             // Without this option, Google Chat ignores `threadKey` and starts a new thread.
             let option = "REPLY_MESSAGE_FALLBACK_TO_NEW_THREAD";
@@ -57,22 +57,22 @@ impl Channel for GoogleChatConfig {
         Payload::Http(HttpRequest::new(url, &body))
     }
 
-    fn judge(&self, answer: HttpAnswer) -> AttemptResult {
-        answer.refused_by_status()
+    fn classify_response(&self, response: HttpResponse) -> AttemptResult {
+        response.classify_strict()
     }
 }
 
 /// Builds the message as a card, because markup can't be escaped in the plain `text` field.
-fn message(outgoing: &Outgoing) -> Value {
-    let words = &outgoing.message;
-    let title = fitted(&words.headline, CHAT_TITLE_CHARS, |c| (c == '<').then_some("‹"));
-    let texts = [summary(words), lists(words), sender(outgoing)];
-    let paragraph = |text: &String| json!({ "textParagraph": { "text": fitted(text, CHAT_TEXT_CHARS, escape) } });
+fn build_message(outgoing: &OutgoingMessage) -> Value {
+    let content = &outgoing.message;
+    let title = escape_and_truncate(&content.headline, MAX_CHAT_TITLE_CHARS, |c| (c == '<').then_some("‹"));
+    let texts = [format_summary(content), format_lists(content), footer_text(outgoing)];
+    let paragraph = |text: &String| json!({ "textParagraph": { "text": escape_and_truncate(text, MAX_CHAT_TEXT_CHARS, escape) } });
     // Google Chat rejects empty paragraphs.
-    let mut widgets: Vec<Value> = texts.iter().filter(|it| !it.is_empty()).map(paragraph).collect();
+    let mut widgets: Vec<Value> = texts.iter().filter(|text| !text.is_empty()).map(paragraph).collect();
 
     let button = |(label, url): (&str, String)| json!({ "text": label, "onClick": { "openLink": { "url": url } } });
-    let buttons: Vec<Value> = links(outgoing).into_iter().map(button).collect();
+    let buttons: Vec<Value> = message_links(outgoing).into_iter().map(button).collect();
     if !buttons.is_empty() {
         widgets.push(json!({ "buttonList": { "buttons": buttons } }));
     }

@@ -1,11 +1,11 @@
 //! The `mattermost` channel, which posts to a Mattermost channel through an incoming webhook.
 
-use super::webhook::check_url;
-use super::words::{escape_markdown, fitted, links, lists, look, sender, summary};
-use super::{Channel, FieldForm, KindInfo, SecretText};
-use crate::notification::limits::{CHAT_TEXT_CHARS, CHAT_TITLE_CHARS};
-use crate::notification::{AttemptResult, HttpAnswer, HttpRequest, Outgoing, Payload};
-use crate::secrets::Form;
+use super::webhook::validate_url;
+use super::words::{escape_markdown, escape_and_truncate, message_links, format_lists, display_urgency, footer_text, format_summary};
+use super::{Channel, ConfigFieldType, KindInfo, SecretText};
+use crate::notification::limits::{MAX_CHAT_TEXT_CHARS, MAX_CHAT_TITLE_CHARS};
+use crate::notification::{AttemptResult, HttpResponse, HttpRequest, OutgoingMessage, Payload};
+use crate::secrets::FieldFormat;
 use hyperverge_protocol::json::trimmed;
 use hyperverge_protocol::problem::FieldProblem;
 use serde::{Deserialize, Serialize};
@@ -23,46 +23,46 @@ pub struct MattermostConfig {
 impl MattermostConfig {
     pub(super) const INFO: KindInfo = KindInfo {
         example: r#"{"url": "https://mattermost.example.com/hooks/…"}"#,
-        fields: &[("url", FieldForm::Url)],
-        ..KindInfo::PLAIN
+        fields: &[("url", ConfigFieldType::Url)],
+        ..KindInfo::DEFAULT
     };
 }
 
 impl Channel for MattermostConfig {
-    fn check(&self) -> Vec<FieldProblem> {
-        check_url(&self.url)
+    fn validate(&self) -> Vec<FieldProblem> {
+        validate_url(&self.url)
     }
 
     fn secrets(&mut self) -> Vec<SecretText<'_>> {
-        vec![SecretText { field: "config.url".into(), form: Form::AfterHost, text: &mut self.url }]
+        vec![SecretText { field: "config.url".into(), form: FieldFormat::SecretPathUrl, text: &mut self.url }]
     }
 
     fn destination(&self) -> Option<&str> {
         Some(&self.url)
     }
 
-    fn payload(&self, outgoing: &Outgoing) -> Payload {
-        Payload::Http(HttpRequest::new(self.url.clone(), &message(outgoing)))
+    fn payload(&self, outgoing: &OutgoingMessage) -> Payload {
+        Payload::Http(HttpRequest::new(self.url.clone(), &build_message(outgoing)))
     }
 
-    fn judge(&self, answer: HttpAnswer) -> AttemptResult {
-        answer.refused_by_status()
+    fn classify_response(&self, response: HttpResponse) -> AttemptResult {
+        response.classify_strict()
     }
 }
 
-fn message(outgoing: &Outgoing) -> Value {
-    let words = &outgoing.message;
+fn build_message(outgoing: &OutgoingMessage) -> Value {
+    let content = &outgoing.message;
     let link = |(label, url): (&str, String)| format!("[{label}]({})", url.replace(')', "%29"));
-    let links: Vec<String> = links(outgoing).into_iter().map(link).collect();
-    let text = [summary(words), lists(words)].join("\n\n");
-    let text = fitted(text.trim_end(), CHAT_TEXT_CHARS, escape);
+    let links: Vec<String> = message_links(outgoing).into_iter().map(link).collect();
+    let text = [format_summary(content), format_lists(content)].join("\n\n");
+    let text = escape_and_truncate(text.trim_end(), MAX_CHAT_TEXT_CHARS, escape);
     let attachment = json!({
-        "fallback": fitted(&words.headline, CHAT_TITLE_CHARS, escape_mention),
-        "color": format!("#{:06x}", look(outgoing).colour()),
+        "fallback": escape_and_truncate(&content.headline, MAX_CHAT_TITLE_CHARS, escape_mention),
+        "color": format!("#{:06x}", display_urgency(outgoing).colour()),
         "text": format!("{}\n{text}", links.join(" · ")).trim_start(),
-        "footer": fitted(&sender(outgoing), CHAT_TITLE_CHARS, escape_mention),
+        "footer": escape_and_truncate(&footer_text(outgoing), MAX_CHAT_TITLE_CHARS, escape_mention),
     });
-    json!({ "text": fitted(&words.headline, CHAT_TITLE_CHARS, escape), "attachments": [attachment] })
+    json!({ "text": escape_and_truncate(&content.headline, MAX_CHAT_TITLE_CHARS, escape), "attachments": [attachment] })
 }
 
 fn escape(c: char) -> Option<&'static str> {

@@ -32,29 +32,29 @@ pub use alertmanager::AlertmanagerConfig;
 pub use custom::CustomConfig;
 pub use discord::DiscordConfig;
 pub use email::EmailConfig;
-pub(crate) use email::{check_recipients, is_address};
+pub(crate) use email::{validate_recipients, is_email_address};
 pub use google_chat::GoogleChatConfig;
 pub use mattermost::MattermostConfig;
-pub use named::{channel_secret_names, fill_channel, with_stand_ins};
+pub use named::{channel_secret_names, resolve_channel_secrets, with_dummy_secrets};
 pub use ntfy::NtfyConfig;
 pub use opsgenie::OpsgenieConfig;
 pub use pagerduty::PagerDutyConfig;
 pub use pushover::PushoverConfig;
-pub use secrets::{redact_answer, redact_channel, restore_channel};
+pub use secrets::{redact_response, redact_channel, restore_channel_secrets};
 pub use slack::SlackConfig;
 pub use slack_webhook::SlackWebhookConfig;
 pub use teams::TeamsConfig;
 pub use telegram::TelegramConfig;
 pub use twilio::TwilioConfig;
 pub use webhook::WebhookConfig;
-pub(crate) use webhook::check_url as check_webhook_url;
+pub(crate) use webhook::validate_url as check_webhook_url;
 pub(super) use webhook::webhook_data;
-pub use words::{Urgency, links, look};
-pub(super) use words::{lists, plain, summary};
+pub use words::{Urgency, message_links, display_urgency};
+pub(super) use words::{format_lists, format_plain_body, format_summary};
 
-use super::limits::CHANNEL_KEY_CHARS;
-use super::{AttemptResult, HttpAnswer, HttpRequest, Outgoing, Payload};
-use crate::secrets::Form;
+use super::limits::MAX_CHANNEL_KEY_CHARS;
+use super::{AttemptResult, HttpResponse, HttpRequest, OutgoingMessage, Payload};
+use crate::secrets::FieldFormat;
 use crate::time::Timestamp;
 use hyperverge_protocol::problem::FieldProblem;
 use serde::{Deserialize, Deserializer, Serialize};
@@ -66,7 +66,7 @@ use strum::VariantArray;
 /// The provider-specific behaviour of a notification channel.
 pub trait Channel: Send + Sync {
     /// Validates the configuration and returns all errors.
-    fn check(&self) -> Vec<FieldProblem>;
+    fn validate(&self) -> Vec<FieldProblem>;
 
     /// Returns the recipients, each of which gets its own delivery. A channel with a single
     /// destination returns one empty string.
@@ -84,45 +84,45 @@ pub trait Channel: Send + Sync {
     fn destination(&self) -> Option<&str>;
 
     /// Builds the payload that delivers `outgoing`.
-    fn payload(&self, outgoing: &Outgoing) -> Payload;
+    fn payload(&self, outgoing: &OutgoingMessage) -> Payload;
 
     /// Returns `true` if the body of a successful response should be read.
-    fn reads_answers(&self) -> bool {
+    fn needs_response_body(&self) -> bool {
         false
     }
 
     /// Interprets the provider's HTTP response.
-    fn judge(&self, answer: HttpAnswer) -> AttemptResult {
-        answer.by_status()
+    fn classify_response(&self, response: HttpResponse) -> AttemptResult {
+        response.classify()
     }
 
     /// Builds a request for a message's delivery status, for providers that queue messages. Takes
     /// the body of the response that accepted the message.
-    fn receipt(&self, _answer: &str) -> Option<HttpRequest> {
+    fn receipt_request(&self, _response_body: &str) -> Option<HttpRequest> {
         None
     }
 
     /// Interprets the response to a receipt request. Returns `None` if the provider doesn't know
     /// the outcome yet.
-    fn judge_receipt(&self, _: &HttpAnswer) -> Option<AttemptResult> {
+    fn classify_receipt(&self, _: &HttpResponse) -> Option<AttemptResult> {
         None
     }
 
     /// Extracts the provider's identifier for a message from its response. Later messages about the
     /// same incident receive it as [`OutgoingMessage::reference`].
-    fn reference(&self, _: &Outgoing, _answer: &str) -> Option<Value> {
+    fn extract_reference(&self, _: &OutgoingMessage, _response_body: &str) -> Option<Value> {
         None
     }
 
     /// Builds a request to send after a message is accepted, for example to edit the incident's
     /// first message. Failure of this request doesn't affect the delivery.
-    fn follow_up(&self, _: &Outgoing) -> Option<HttpRequest> {
+    fn follow_up_request(&self, _: &OutgoingMessage) -> Option<HttpRequest> {
         None
     }
 
     /// Builds the request that resends alerts every minute, for receivers whose [alerts
     /// expire](KindInfo::alerts_expire). `references` covers open and recently resolved incidents.
-    fn remind(&self, _references: Vec<Value>, _now: Timestamp) -> Option<HttpRequest> {
+    fn refresh_request(&self, _references: Vec<Value>, _now: Timestamp) -> Option<HttpRequest> {
         None
     }
 }
@@ -132,7 +132,7 @@ pub trait Channel: Send + Sync {
 pub struct SecretText<'a> {
     /// The field's path as shown in errors, such as `config.url`.
     pub field: Cow<'static, str>,
-    pub form: Form,
+    pub form: FieldFormat,
     pub text: &'a mut String,
 }
 
@@ -142,86 +142,86 @@ pub struct KindInfo {
     /// An example `config` to show in error messages.
     pub example: &'static str,
     /// The names and types of the fields in `config`.
-    pub fields: &'static [(&'static str, FieldForm)],
+    pub fields: &'static [(&'static str, ConfigFieldType)],
     /// Whether the control plane creates a signing secret for each channel.
     pub is_signed: bool,
     /// Whether messages are read by humans, who get fewer messages. Automated receivers get every
     /// change.
-    pub is_read: bool,
+    pub is_human_facing: bool,
     /// Whether the receiver drops alerts that aren't resent. Such receivers get each incident
     /// separately.
-    pub forgets: bool,
+    pub alerts_expire: bool,
     /// Maximum number of concurrent requests that the provider allows.
-    pub connections: usize,
+    pub max_connections: usize,
 }
 
 impl KindInfo {
     /// Default values, which suit most channel kinds.
-    const PLAIN: Self = Self {
+    const DEFAULT: Self = Self {
         example: "",
         fields: &[],
         is_signed: false,
-        is_read: true,
-        forgets: false,
-        connections: usize::MAX,
+        is_human_facing: true,
+        alerts_expire: false,
+        max_connections: usize::MAX,
     };
 }
 
 /// The type of a field in a channel's `config`.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
-pub enum FieldForm {
+pub enum ConfigFieldType {
     Url,
     /// A list of email addresses.
-    Addresses,
+    EmailAddresses,
     /// A key, token or ID, which can't contain spaces.
     Key,
     /// A password, which can contain any characters but must be a single line.
-    Line,
+    Password,
     /// A list of phone numbers.
-    Numbers,
+    PhoneNumbers,
     /// A boolean.
     Flag,
     /// An arbitrary JSON value.
     Json,
     /// A map from names to strings.
-    Texts,
+    StringMap,
     /// A field of the given type that may be omitted.
     Optional(&'static Self),
 }
 
 /// Validates a [`ConfigFieldType::Key`] field.
-fn check_key(field: &str, text: &str) -> Option<FieldProblem> {
-    let fits = (1..=CHANNEL_KEY_CHARS).contains(&text.len());
-    let is_plain = text.chars().all(|c| c.is_ascii_graphic());
-    let rule =
-        format!("must be 1 to {CHANNEL_KEY_CHARS} letters, digits and signs without a space");
-    (!fits || !is_plain).then(|| FieldProblem::new(field, rule))
+fn validate_key(field: &str, text: &str) -> Option<FieldProblem> {
+    let has_valid_length = (1..=MAX_CHANNEL_KEY_CHARS).contains(&text.len());
+    let is_printable = text.chars().all(|c| c.is_ascii_graphic());
+    let message =
+        format!("must be 1 to {MAX_CHANNEL_KEY_CHARS} letters, digits and signs without a space");
+    (!has_valid_length || !is_printable).then(|| FieldProblem::new(field, message))
 }
 
 /// Validates a [`ConfigFieldType::Password`] field.
-fn check_line(field: &str, text: &str) -> Option<FieldProblem> {
-    let fits = (1..=CHANNEL_KEY_CHARS).contains(&text.chars().count());
-    let rule = format!("must be 1 to {CHANNEL_KEY_CHARS} characters on one line");
-    (!fits || text.contains(char::is_control)).then(|| FieldProblem::new(field, rule))
+fn validate_password(field: &str, text: &str) -> Option<FieldProblem> {
+    let has_valid_length = (1..=MAX_CHANNEL_KEY_CHARS).contains(&text.chars().count());
+    let message = format!("must be 1 to {MAX_CHANNEL_KEY_CHARS} characters on one line");
+    (!has_valid_length || text.contains(char::is_control)).then(|| FieldProblem::new(field, message))
 }
 
 /// Deserialises either a list or a comma-separated string.
-pub(crate) fn list<'de, D: Deserializer<'de>>(deserializer: D) -> Result<Vec<String>, D::Error> {
+pub(crate) fn string_or_list<'de, D: Deserializer<'de>>(deserializer: D) -> Result<Vec<String>, D::Error> {
     #[derive(Deserialize)]
     #[serde(untagged)]
-    enum Written {
+    enum StringOrList {
         List(Vec<String>),
         Text(String),
     }
-    let list = match Written::deserialize(deserializer)? {
-        Written::List(list) => list,
-        Written::Text(text) => text.split([',', ';']).map(str::to_owned).collect(),
+    let list = match StringOrList::deserialize(deserializer)? {
+        StringOrList::List(list) => list,
+        StringOrList::Text(text) => text.split([',', ';']).map(str::to_owned).collect(),
     };
     Ok(list.into_iter().map(|item| item.trim().to_owned()).collect())
 }
 
 /// Deserialises an ID from either a string or a number.
-fn key<'de, D: Deserializer<'de>>(deserializer: D) -> Result<String, D::Error> {
+fn string_or_number<'de, D: Deserializer<'de>>(deserializer: D) -> Result<String, D::Error> {
     match Value::deserialize(deserializer)? {
         Value::String(text) => Ok(text.trim().to_owned()),
         Value::Number(number) => Ok(number.to_string()),
@@ -356,24 +356,24 @@ impl std::str::FromStr for ChannelKind {
     type Err = UnknownChannelKind;
 
     /// Ignores case, hyphens and underscores, so `E-Mail` and `slack-webhook` are accepted.
-    fn from_str(word: &str) -> Result<Self, Self::Err> {
-        let plain = |word: &str| word.trim().replace(['-', '_'], "").to_ascii_lowercase();
-        let word = plain(word);
+    fn from_str(name: &str) -> Result<Self, Self::Err> {
+        let normalise = |text: &str| text.trim().replace(['-', '_'], "").to_ascii_lowercase();
+        let name = normalise(name);
         let mut kinds = Self::VARIANTS.iter().copied();
-        kinds.find(|kind| plain(kind.as_str()) == word).ok_or(UnknownChannelKind)
+        kinds.find(|kind| normalise(kind.as_str()) == name).ok_or(UnknownChannelKind)
     }
 }
 
 impl ChannelConfig {
     /// Parses and validates a user-supplied `config`. References to named secrets are accepted
     /// here, and their values are validated by [`resolve_channel_secrets`].
-    pub fn read(kind: ChannelKind, config: Value) -> Result<Self, Vec<FieldProblem>> {
+    pub fn parse(kind: ChannelKind, config: Value) -> Result<Self, Vec<FieldProblem>> {
         let config = Self::stored(kind, config).map_err(|_| {
             // Discard serde's error, because it quotes the input, which may contain secrets.
-            let rule = format!("must be {} for a channel of kind {kind}", kind.info().example);
-            vec![FieldProblem::new("config", rule)]
+            let message = format!("must be {} for a channel of kind {kind}", kind.info().example);
+            vec![FieldProblem::new("config", message)]
         })?;
-        let problems = named::check(&config);
+        let problems = named::validate(&config);
         if problems.is_empty() { Ok(config) } else { Err(problems) }
     }
 }

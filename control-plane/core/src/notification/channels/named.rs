@@ -1,10 +1,10 @@
 //! Validates and resolves references to named secrets in channel configurations.
 
 use super::{ChannelConfig, SecretText};
-use crate::secrets::Form;
+use crate::secrets::FieldFormat;
 use crate::secrets::named::{
-    FilledSize, NamedSecrets, STAND_IN, filled, filled_url, is_reference, misplaced, names,
-    referring, unfit,
+    SubstitutionSize, NamedSecrets, DUMMY_VALUE, substitute, substitute_url, is_reference, unsupported_reference_error, referenced_names,
+    fields_with_references, invalid_value_error,
 };
 use hyperverge_protocol::placeholders::BodyFormat;
 use hyperverge_protocol::problem::FieldProblem;
@@ -13,21 +13,21 @@ use std::collections::BTreeSet;
 
 /// Returns the field path and lowercase secret name of every secret reference in `config`.
 pub fn channel_secret_names(config: &ChannelConfig) -> BTreeSet<(String, String)> {
-    let mut found = BTreeSet::new();
+    let mut references = BTreeSet::new();
     for secret in config.clone().secrets() {
-        found.extend(names(secret.text).map(|name| (secret.field.to_string(), name)));
+        references.extend(referenced_names(secret.text).map(|name| (secret.field.to_string(), name)));
     }
-    found
+    references
 }
 
 /// Returns a copy of `config` with each secret reference replaced by a dummy value.
-pub fn with_stand_ins(config: &ChannelConfig) -> ChannelConfig {
+pub fn with_dummy_secrets(config: &ChannelConfig) -> ChannelConfig {
     let mut config = config.clone();
     for secret in config.secrets() {
         let is_url =
-            matches!(secret.form, Form::Hook | Form::AfterHost) && is_reference(secret.text);
+            matches!(secret.form, FieldFormat::WebhookUrl | FieldFormat::SecretPathUrl) && is_reference(secret.text);
         let origin = if is_url { "https://receiver.example/" } else { "" };
-        fill(secret, |_| Some(format!("{origin}{STAND_IN}")));
+        substitute_secrets(secret, |_| Some(format!("{origin}{DUMMY_VALUE}")));
     }
     config
 }
@@ -39,48 +39,48 @@ pub fn with_stand_ins(config: &ChannelConfig) -> ChannelConfig {
 ///
 /// Returns an error for each field that would send a secret to a host it isn't allowed to reach, or
 /// for which the secret's value is invalid.
-pub fn fill_channel(
+pub fn resolve_channel_secrets(
     config: &ChannelConfig,
     secrets: &NamedSecrets,
 ) -> Result<ChannelConfig, Vec<FieldProblem>> {
-    let (mut whole, mut size) = (config.clone(), FilledSize::default());
-    for secret in whole.secrets() {
+    let (mut resolved, mut size) = (config.clone(), SubstitutionSize::default());
+    for secret in resolved.secrets() {
         size.add(&secret.field, secret.text, secrets);
     }
     size.check()?;
 
-    for secret in whole.secrets() {
-        fill(secret, |name| secrets.get(name).map(|secret| secret.value.clone()));
+    for secret in resolved.secrets() {
+        substitute_secrets(secret, |name| secrets.get(name).map(|secret| secret.value.clone()));
     }
 
-    let mut problems: Vec<_> = whole.check().iter().map(unfit).collect();
+    let mut problems: Vec<_> = resolved.validate().iter().map(invalid_value_error).collect();
     if problems.is_empty() {
-        let receiver = whole.destination().unwrap_or_default();
+        let receiver = resolved.destination().unwrap_or_default();
         let used = channel_secret_names(config);
         let used = used.iter().filter_map(|(field, name)| Some((field, secrets.get(name)?)));
-        problems.extend(used.filter_map(|(field, secret)| secret.refusal(field, receiver)));
+        problems.extend(used.filter_map(|(field, secret)| secret.check_destination(field, receiver)));
     }
-    if problems.is_empty() { Ok(whole) } else { Err(problems) }
+    if problems.is_empty() { Ok(resolved) } else { Err(problems) }
 }
 
 /// Validates `config` using dummy secret values, and reports references in fields that don't allow
 /// them.
-pub(super) fn check(config: &ChannelConfig) -> Vec<FieldProblem> {
-    let checked = with_stand_ins(config);
-    let fields = referring(&json!({ "config": checked }));
-    let mut problems = checked.check();
+pub(super) fn validate(config: &ChannelConfig) -> Vec<FieldProblem> {
+    let with_dummies = with_dummy_secrets(config);
+    let fields = fields_with_references(&json!({ "config": with_dummies }));
+    let mut problems = with_dummies.validate();
     problems.retain(|problem| !fields.contains(&problem.field));
-    problems.extend(fields.iter().map(|field| misplaced(field)));
+    problems.extend(fields.iter().map(|field| unsupported_reference_error(field)));
     problems
 }
 
-fn fill(secret: SecretText<'_>, value: impl Fn(&str) -> Option<String>) {
+fn substitute_secrets(secret: SecretText<'_>, value: impl Fn(&str) -> Option<String>) {
     let text = &*secret.text;
     *secret.text = match secret.form {
-        _ if is_reference(text) => filled(text, value),
-        Form::Url | Form::Hook | Form::AfterHost => filled_url(text, value),
-        Form::Text => filled(text, |name| value(name).map(|value| BodyFormat::Json.escape(&value))),
-        Form::Secret | Form::Proxy => filled(text, value),
+        _ if is_reference(text) => substitute(text, value),
+        FieldFormat::Url | FieldFormat::WebhookUrl | FieldFormat::SecretPathUrl => substitute_url(text, value),
+        FieldFormat::Text => substitute(text, |name| value(name).map(|value| BodyFormat::Json.escape(&value))),
+        FieldFormat::Secret | FieldFormat::ProxyUrl => substitute(text, value),
     };
 }
 
@@ -91,7 +91,7 @@ mod tests {
     use crate::secrets::named::NamedSecret;
 
     #[test]
-    fn value_reaches_only_the_hosts_of_its_secret() {
+    fn secret_is_only_sent_to_allowed_hosts() {
         let key = "{{secret.KEY}}";
         for (kind, config, value, host) in [
             (
@@ -114,27 +114,27 @@ mod tests {
                 "a.test",
             ),
         ] {
-            let config = ChannelConfig::read(kind, config).unwrap();
+            let config = ChannelConfig::parse(kind, config).unwrap();
             assert_eq!(redact_channel(&config), config);
-            let fill = |host: &str| {
+            let resolve_for_host = |host: &str| {
                 let secret = NamedSecret {
                     name: "KEY".into(),
                     hosts: vec![host.into()],
                     value: value.into(),
                 };
-                fill_channel(&config, &[("key".to_owned(), secret)].into())
+                resolve_channel_secrets(&config, &[("key".to_owned(), secret)].into())
             };
-            assert!(json!(fill(host).unwrap()).to_string().contains(value), "{kind}");
-            assert!(fill("other.test").is_err(), "{kind}");
+            assert!(json!(resolve_for_host(host).unwrap()).to_string().contains(value), "{kind}");
+            assert!(resolve_for_host("other.test").is_err(), "{kind}");
         }
     }
 
     #[test]
-    fn reference_cannot_choose_a_part_of_the_host() {
+    fn rejects_secret_reference_in_hostname() {
         let config = json!({ "url": "https://{{secret.KEY}}.a.test/" });
         assert_eq!(
-            ChannelConfig::read(ChannelKind::Webhook, config),
-            Err(vec![misplaced("config.url")])
+            ChannelConfig::parse(ChannelKind::Webhook, config),
+            Err(vec![unsupported_reference_error("config.url")])
         );
     }
 }

@@ -1,11 +1,11 @@
 //! The `ntfy` channel, which sends push notifications through ntfy.sh or a self-hosted server.
 
-use super::webhook::check_url;
-use super::words::{Urgency, fitted, lists, look, page, summary};
-use super::{Channel, FieldForm, KindInfo, SecretText, check_key};
-use crate::notification::limits::{NTFY_TEXT_CHARS, NTFY_TITLE_CHARS};
-use crate::notification::{AttemptResult, HttpAnswer, HttpRequest, Outgoing, Payload};
-use crate::secrets::Form;
+use super::webhook::validate_url;
+use super::words::{Urgency, escape_and_truncate, format_lists, display_urgency, page_url, format_summary};
+use super::{Channel, ConfigFieldType, KindInfo, SecretText, validate_key};
+use crate::notification::limits::{MAX_NTFY_TEXT_CHARS, MAX_NTFY_TITLE_CHARS};
+use crate::notification::{AttemptResult, HttpResponse, HttpRequest, OutgoingMessage, Payload};
+use crate::secrets::FieldFormat;
 use hyperverge_protocol::egress::parse_url;
 use hyperverge_protocol::json::trimmed;
 use hyperverge_protocol::problem::FieldProblem;
@@ -28,18 +28,18 @@ pub struct NtfyConfig {
 impl NtfyConfig {
     pub(super) const INFO: KindInfo = KindInfo {
         example: r#"{"url": "https://ntfy.sh/my-topic"}"#,
-        fields: &[("url", FieldForm::Url), ("token", FieldForm::Optional(&FieldForm::Key))],
-        ..KindInfo::PLAIN
+        fields: &[("url", ConfigFieldType::Url), ("token", ConfigFieldType::Optional(&ConfigFieldType::Key))],
+        ..KindInfo::DEFAULT
     };
 }
 
 /// Splits a topic URL into the server URL and the topic name. The server URL keeps any `?auth=`
 /// credentials.
-fn parts(url: &str) -> Option<(String, String)> {
+fn split_topic_url(url: &str) -> Option<(String, String)> {
     let mut url = parse_url(url).ok()?;
     let topic = url.path().trim_matches('/').to_owned();
     url.set_path("/");
-    let auth = url.query_pairs().find(|(name, _)| name == "auth").map(|(_, it)| it.into_owned());
+    let auth = url.query_pairs().find(|(name, _)| name == "auth").map(|(_, value)| value.into_owned());
     url.set_query(None);
     if let Some(auth) = auth {
         url.query_pairs_mut().append_pair("auth", &auth);
@@ -49,26 +49,26 @@ fn parts(url: &str) -> Option<(String, String)> {
 }
 
 impl Channel for NtfyConfig {
-    fn check(&self) -> Vec<FieldProblem> {
-        let mut problems = check_url(&self.url);
-        if problems.is_empty() && parts(&self.url).is_none() {
-            let rule = "must end with the topic, such as https://ntfy.sh/my-topic";
-            problems.push(FieldProblem::new("config.url", rule));
+    fn validate(&self) -> Vec<FieldProblem> {
+        let mut problems = validate_url(&self.url);
+        if problems.is_empty() && split_topic_url(&self.url).is_none() {
+            let message = "must end with the topic, such as https://ntfy.sh/my-topic";
+            problems.push(FieldProblem::new("config.url", message));
         }
-        problems.extend(self.token.as_ref().and_then(|token| check_key("config.token", token)));
+        problems.extend(self.token.as_ref().and_then(|token| validate_key("config.token", token)));
         problems
     }
 
     fn secrets(&mut self) -> Vec<SecretText<'_>> {
         let mut secrets = vec![SecretText {
             field: "config.url".into(),
-            form: Form::AfterHost,
+            form: FieldFormat::SecretPathUrl,
             text: &mut self.url,
         }];
         let token = self.token.as_mut();
         secrets.extend(token.map(|text| SecretText {
             field: "config.token".into(),
-            form: Form::Secret,
+            form: FieldFormat::Secret,
             text,
         }));
         secrets
@@ -78,30 +78,30 @@ impl Channel for NtfyConfig {
         Some(&self.url)
     }
 
-    fn payload(&self, outgoing: &Outgoing) -> Payload {
-        let (server, topic) = parts(&self.url).unwrap_or_default();
-        let words = &outgoing.message;
-        let text = [summary(words), lists(words)].join("\n\n");
-        let (priority, tag) = match look(outgoing) {
+    fn payload(&self, outgoing: &OutgoingMessage) -> Payload {
+        let (server, topic) = split_topic_url(&self.url).unwrap_or_default();
+        let message = &outgoing.message;
+        let text = [format_summary(message), format_lists(message)].join("\n\n");
+        let (priority, tag) = match display_urgency(outgoing) {
             Urgency::Critical => (5, "rotating_light"),
             Urgency::Warning => (4, "warning"),
             Urgency::Info => (3, "information_source"),
             // Use a low priority so that recovery notifications are silent.
-            Urgency::Good => (2, "white_check_mark"),
+            Urgency::Resolved => (2, "white_check_mark"),
         };
 
         let mut body = json!({
             "topic": topic,
-            "title": fitted(&words.headline, NTFY_TITLE_CHARS, |_| None),
-            "message": fitted(text.trim_end(), NTFY_TEXT_CHARS, |_| None),
+            "title": escape_and_truncate(&message.headline, MAX_NTFY_TITLE_CHARS, |_| None),
+            "message": escape_and_truncate(text.trim_end(), MAX_NTFY_TEXT_CHARS, |_| None),
             "priority": priority,
             "tags": [tag],
         });
-        if let Some(page) = page(words) {
+        if let Some(page) = page_url(message) {
             body["click"] = json!(page);
         }
 
-        let buttons = words.actions.iter();
+        let buttons = message.actions.iter();
         let buttons: Vec<_> = buttons
             .map(|link| json!({ "action": "view", "label": link.label, "url": link.url }))
             .collect();
@@ -111,12 +111,12 @@ impl Channel for NtfyConfig {
 
         let request = HttpRequest::new(server, &body);
         Payload::Http(match &self.token {
-            Some(token) => request.authorized(format!("Bearer {}", token.trim())),
+            Some(token) => request.with_authorization(format!("Bearer {}", token.trim())),
             None => request,
         })
     }
 
-    fn judge(&self, answer: HttpAnswer) -> AttemptResult {
-        answer.refused_by_status()
+    fn classify_response(&self, response: HttpResponse) -> AttemptResult {
+        response.classify_strict()
     }
 }

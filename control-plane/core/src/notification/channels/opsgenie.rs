@@ -1,14 +1,14 @@
 //! The `opsgenie` channel, which creates one alert per incident in Jira Service Management or
 //! Opsgenie. Both use the same API.
 
-use super::webhook::check_url;
-use super::words::{Urgency, ended_at, fitted, lists, page, sender, summary, urgency};
-use super::{Channel, FieldForm, KindInfo, SecretText, check_key};
-use crate::notification::limits::{OPSGENIE_MESSAGE_CHARS, OPSGENIE_TEXT_CHARS};
+use super::webhook::validate_url;
+use super::words::{Urgency, alert_resolved_at, escape_and_truncate, format_lists, page_url, footer_text, format_summary, urgency};
+use super::{Channel, ConfigFieldType, KindInfo, SecretText, validate_key};
+use crate::notification::limits::{MAX_OPSGENIE_MESSAGE_CHARS, MAX_OPSGENIE_TEXT_CHARS};
 use crate::notification::{
-    AttemptResult, Content, HttpAnswer, HttpRequest, NoticeKind, Outgoing, Payload,
+    AttemptResult, Content, HttpResponse, HttpRequest, NoticeKind, OutgoingMessage, Payload,
 };
-use crate::secrets::Form;
+use crate::secrets::FieldFormat;
 use hyperverge_protocol::json::trimmed;
 use hyperverge_protocol::problem::FieldProblem;
 use serde::{Deserialize, Serialize};
@@ -21,43 +21,43 @@ pub struct OpsgenieConfig {
     #[serde(deserialize_with = "trimmed")]
     pub api_key: String,
     /// The base URL, without `/v2/alerts`.
-    #[serde(default = "jira", deserialize_with = "trimmed")]
+    #[serde(default = "default_url", deserialize_with = "trimmed")]
     pub url: String,
 }
 
-fn jira() -> String {
+fn default_url() -> String {
     "https://api.atlassian.com/jsm/ops/integration".to_owned()
 }
 
 impl OpsgenieConfig {
     pub(super) const INFO: KindInfo = KindInfo {
         example: r#"{"api_key": "01234567-…"}"#,
-        fields: &[("api_key", FieldForm::Key), ("url", FieldForm::Optional(&FieldForm::Url))],
+        fields: &[("api_key", ConfigFieldType::Key), ("url", ConfigFieldType::Optional(&ConfigFieldType::Url))],
         // Alerts are resolved individually, so they can't be combined into a digest.
-        is_read: false,
-        ..KindInfo::PLAIN
+        is_human_facing: false,
+        ..KindInfo::DEFAULT
     };
 
     fn request(&self, url: String, body: &Value) -> HttpRequest {
-        HttpRequest::new(url, body).authorized(format!("GenieKey {}", self.api_key))
+        HttpRequest::new(url, body).with_authorization(format!("GenieKey {}", self.api_key))
     }
 
-    fn alerts(&self) -> String {
+    fn alerts_url(&self) -> String {
         format!("{}/v2/alerts", self.url.trim_end_matches('/'))
     }
 }
 
 impl Channel for OpsgenieConfig {
-    fn check(&self) -> Vec<FieldProblem> {
-        let mut problems = check_url(&self.url);
-        problems.extend(check_key("config.api_key", &self.api_key));
+    fn validate(&self) -> Vec<FieldProblem> {
+        let mut problems = validate_url(&self.url);
+        problems.extend(validate_key("config.api_key", &self.api_key));
         problems
     }
 
     fn secrets(&mut self) -> Vec<SecretText<'_>> {
         vec![SecretText {
             field: "config.api_key".into(),
-            form: Form::Secret,
+            form: FieldFormat::Secret,
             text: &mut self.api_key,
         }]
     }
@@ -66,19 +66,19 @@ impl Channel for OpsgenieConfig {
         Some(&self.url)
     }
 
-    fn payload(&self, outgoing: &Outgoing) -> Payload {
-        let words = &outgoing.message;
-        let alerts = self.alerts();
+    fn payload(&self, outgoing: &OutgoingMessage) -> Payload {
+        let content = &outgoing.message;
+        let alerts_url = self.alerts_url();
         let kind = match &outgoing.content {
-            _ if ended_at(outgoing).is_some() => NoticeKind::Resolved,
+            _ if alert_resolved_at(outgoing).is_some() => NoticeKind::Resolved,
             Content::Notice(notice, _) => notice.kind,
             Content::Test { .. } => NoticeKind::Opened,
         };
-        let alias = alias(outgoing);
+        let alias = alert_alias(outgoing);
         let text =
-            [summary(words), lists(words), page(words).unwrap_or_default(), sender(outgoing)];
+            [format_summary(content), format_lists(content), page_url(content).unwrap_or_default(), footer_text(outgoing)];
         let text: Vec<String> = text.into_iter().filter(|part| !part.is_empty()).collect();
-        let text = fitted(&text.join("\n\n"), OPSGENIE_TEXT_CHARS, |_| None);
+        let text = escape_and_truncate(&text.join("\n\n"), MAX_OPSGENIE_TEXT_CHARS, |_| None);
         let priority = priority(outgoing);
 
         // Without `identifierType`, the API accepts the request but does nothing.
@@ -86,19 +86,19 @@ impl Channel for OpsgenieConfig {
             // Add a note, because Jira can't edit an alert's text. A channel that missed the
             // opening has no alert yet, so it falls through to create one.
             NoticeKind::Widened if outgoing.opening_id.is_some() => (
-                format!("{alerts}/{alias}/notes?identifierType=alias"),
+                format!("{alerts_url}/{alias}/notes?identifierType=alias"),
                 json!({ "note": text, "source": "HyperVerge" }),
             ),
             NoticeKind::Opened | NoticeKind::Widened | NoticeKind::Reminder => {
-                let message = fitted(&words.headline, OPSGENIE_MESSAGE_CHARS, |_| None);
+                let message = escape_and_truncate(&content.headline, MAX_OPSGENIE_MESSAGE_CHARS, |_| None);
                 let body = json!({
                     "message": message, "alias": alias, "description": text,
                     "priority": priority, "source": "HyperVerge",
                 });
-                (alerts, body)
+                (alerts_url, body)
             }
             NoticeKind::Resolved => (
-                format!("{alerts}/{alias}/close?identifierType=alias"),
+                format!("{alerts_url}/{alias}/close?identifierType=alias"),
                 json!({ "note": text, "source": "HyperVerge" }),
             ),
         };
@@ -106,31 +106,31 @@ impl Channel for OpsgenieConfig {
     }
 
     /// Closes a test alert, or raises the priority of an alert whose severity has increased.
-    fn follow_up(&self, outgoing: &Outgoing) -> Option<HttpRequest> {
+    fn follow_up_request(&self, outgoing: &OutgoingMessage) -> Option<HttpRequest> {
         let url =
-            |action| format!("{}/{}/{action}?identifierType=alias", self.alerts(), alias(outgoing));
+            |action| format!("{}/{}/{action}?identifierType=alias", self.alerts_url(), alert_alias(outgoing));
         let Content::Notice(notice, _) = &outgoing.content else {
             return Some(
                 self.request(url("close"), &json!({ "note": "A test", "source": "HyperVerge" })),
             );
         };
         let request = self.request(url("priority"), &json!({ "priority": priority(outgoing) }));
-        notice.is_raised.then_some(HttpRequest { method: "PUT", ..request })
+        notice.severity_increased.then_some(HttpRequest { method: "PUT", ..request })
     }
 
-    fn judge(&self, answer: HttpAnswer) -> AttemptResult {
-        match answer.status {
+    fn classify_response(&self, response: HttpResponse) -> AttemptResult {
+        match response.status {
             401 | 403 => AttemptResult::Gone {
-                why: format!("the integration does not exist or is switched off ({})", answer.why),
+                error: format!("the integration does not exist or is switched off ({})", response.description),
             },
-            _ => answer.refused_by_status(),
+            _ => response.classify_strict(),
         }
     }
 }
 
 /// Returns the alert's alias. It includes the channel ID, because aliases are deduplicated across
 /// all teams in an account.
-fn alias(outgoing: &Outgoing) -> String {
+fn alert_alias(outgoing: &OutgoingMessage) -> String {
     match (&outgoing.content, outgoing.channel_id) {
         (Content::Notice(notice, _), Some(channel)) => format!("{}-{channel}", notice.incident_id),
         (Content::Notice(notice, _), None) => notice.incident_id.to_string(),
@@ -138,10 +138,10 @@ fn alias(outgoing: &Outgoing) -> String {
     }
 }
 
-fn priority(outgoing: &Outgoing) -> &'static str {
+fn priority(outgoing: &OutgoingMessage) -> &'static str {
     match urgency(outgoing) {
         Urgency::Critical => "P1",
         Urgency::Warning => "P3",
-        Urgency::Info | Urgency::Good => "P5",
+        Urgency::Info | Urgency::Resolved => "P5",
     }
 }

@@ -1,12 +1,12 @@
 //! The `pagerduty` channel, which triggers and resolves one alert per incident through the Events
 //! API v2.
 
-use super::webhook::check_url;
-use super::words::{Urgency, ended_at, fitted, page, page_label, urgency};
-use super::{Channel, FieldForm, KindInfo, SecretText, check_key};
-use crate::notification::limits::PAGERDUTY_SUMMARY_CHARS;
-use crate::notification::{AttemptResult, Content, HttpAnswer, HttpRequest, Outgoing, Payload};
-use crate::secrets::Form;
+use super::webhook::validate_url;
+use super::words::{Urgency, alert_resolved_at, escape_and_truncate, page_url, page_label, urgency};
+use super::{Channel, ConfigFieldType, KindInfo, SecretText, validate_key};
+use crate::notification::limits::MAX_PAGERDUTY_SUMMARY_CHARS;
+use crate::notification::{AttemptResult, Content, HttpResponse, HttpRequest, OutgoingMessage, Payload};
+use crate::secrets::FieldFormat;
 use hyperverge_protocol::json::trimmed;
 use hyperverge_protocol::problem::FieldProblem;
 use serde::{Deserialize, Serialize};
@@ -19,21 +19,21 @@ pub struct PagerDutyConfig {
     #[serde(deserialize_with = "trimmed")]
     pub routing_key: String,
     /// The base URL of the Events API. Accounts in the EU need to override the default.
-    #[serde(default = "pagerduty", deserialize_with = "trimmed")]
+    #[serde(default = "default_url", deserialize_with = "trimmed")]
     pub url: String,
 }
 
-fn pagerduty() -> String {
+fn default_url() -> String {
     "https://events.pagerduty.com".to_owned()
 }
 
 impl PagerDutyConfig {
     pub(super) const INFO: KindInfo = KindInfo {
         example: r#"{"routing_key": "R0123…"}"#,
-        fields: &[("routing_key", FieldForm::Key), ("url", FieldForm::Optional(&FieldForm::Url))],
+        fields: &[("routing_key", ConfigFieldType::Key), ("url", ConfigFieldType::Optional(&ConfigFieldType::Url))],
         // Alerts are resolved individually, so they can't be combined into a digest.
-        is_read: false,
-        ..KindInfo::PLAIN
+        is_human_facing: false,
+        ..KindInfo::DEFAULT
     };
 
     fn request(&self, mut event: Value) -> HttpRequest {
@@ -44,62 +44,62 @@ impl PagerDutyConfig {
 }
 
 impl Channel for PagerDutyConfig {
-    fn check(&self) -> Vec<FieldProblem> {
-        let mut problems = check_url(&self.url);
-        problems.extend(check_key("config.routing_key", &self.routing_key));
+    fn validate(&self) -> Vec<FieldProblem> {
+        let mut problems = validate_url(&self.url);
+        problems.extend(validate_key("config.routing_key", &self.routing_key));
         problems
     }
 
     fn secrets(&mut self) -> Vec<SecretText<'_>> {
         let text = &mut self.routing_key;
-        vec![SecretText { field: "config.routing_key".into(), form: Form::Secret, text }]
+        vec![SecretText { field: "config.routing_key".into(), form: FieldFormat::Secret, text }]
     }
 
     fn destination(&self) -> Option<&str> {
         Some(&self.url)
     }
 
-    fn payload(&self, outgoing: &Outgoing) -> Payload {
-        Payload::Http(self.request(event(outgoing)))
+    fn payload(&self, outgoing: &OutgoingMessage) -> Payload {
+        Payload::Http(self.request(build_event(outgoing)))
     }
 
     /// Resolves the alert created by a test notification.
-    fn follow_up(&self, outgoing: &Outgoing) -> Option<HttpRequest> {
+    fn follow_up_request(&self, outgoing: &OutgoingMessage) -> Option<HttpRequest> {
         let is_test = matches!(outgoing.content, Content::Test { .. });
-        is_test.then(|| self.request(resolve(&test_key(outgoing))))
+        is_test.then(|| self.request(resolve_event(&test_dedup_key(outgoing))))
     }
 
-    fn judge(&self, answer: HttpAnswer) -> AttemptResult {
-        answer.refused_by_status()
+    fn classify_response(&self, response: HttpResponse) -> AttemptResult {
+        response.classify_strict()
     }
 }
 
-fn test_key(outgoing: &Outgoing) -> String {
+fn test_dedup_key(outgoing: &OutgoingMessage) -> String {
     format!("test-{}", outgoing.id)
 }
 
-fn resolve(key: &str) -> Value {
+fn resolve_event(key: &str) -> Value {
     json!({ "event_action": "resolve", "dedup_key": key })
 }
 
-fn event(outgoing: &Outgoing) -> Value {
-    let words = &outgoing.message;
+fn build_event(outgoing: &OutgoingMessage) -> Value {
+    let message = &outgoing.message;
     let (key, source) = match &outgoing.content {
         Content::Notice(notice, _) => {
             (notice.incident_id.to_string(), notice.target.as_ref().unwrap_or(&notice.subject.name))
         }
-        Content::Test { .. } => (test_key(outgoing), &outgoing.channel_name),
+        Content::Test { .. } => (test_dedup_key(outgoing), &outgoing.channel_name),
     };
     let severity = match urgency(outgoing) {
-        _ if ended_at(outgoing).is_some() => return resolve(&key),
+        _ if alert_resolved_at(outgoing).is_some() => return resolve_event(&key),
         Urgency::Critical => "critical",
         Urgency::Warning => "warning",
-        Urgency::Info | Urgency::Good => "info",
+        Urgency::Info | Urgency::Resolved => "info",
     };
 
     let mut details: Map<String, Value> =
-        words.facts.iter().map(|fact| (fact.label.to_owned(), json!(fact.text))).collect();
-    for (name, list) in [("Affected", &words.members), ("Regions", &words.regions)] {
+        message.facts.iter().map(|fact| (fact.label.to_owned(), json!(fact.text))).collect();
+    for (name, list) in [("Affected", &message.members), ("Regions", &message.regions)] {
         if !list.is_empty() {
             details.insert(name.to_owned(), json!(list));
         }
@@ -110,13 +110,13 @@ fn event(outgoing: &Outgoing) -> Value {
         "dedup_key": key,
         "client": "HyperVerge",
         "payload": {
-            "summary": fitted(&words.headline, PAGERDUTY_SUMMARY_CHARS, |_| None),
+            "summary": escape_and_truncate(&message.headline, MAX_PAGERDUTY_SUMMARY_CHARS, |_| None),
             "source": source,
             "severity": severity,
             "custom_details": details,
         },
     });
-    if let Some(page) = page(words) {
+    if let Some(page) = page_url(message) {
         event["links"] = json!([{ "href": page, "text": page_label(outgoing) }]);
         event["client_url"] = json!(page);
     }

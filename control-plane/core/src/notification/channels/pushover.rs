@@ -1,11 +1,11 @@
 //! The `pushover` channel, which sends push notifications to a Pushover user or group.
 
-use super::webhook::check_url;
-use super::words::{Urgency, fitted, lists, page, page_label, summary, urgency};
-use super::{Channel, FieldForm, KindInfo, SecretText, check_key};
-use crate::notification::limits::{PUSHOVER_TEXT_CHARS, PUSHOVER_TITLE_CHARS, PUSHOVER_URL_CHARS};
-use crate::notification::{AttemptResult, HttpAnswer, HttpRequest, Outgoing, Payload};
-use crate::secrets::Form;
+use super::webhook::validate_url;
+use super::words::{Urgency, escape_and_truncate, format_lists, page_url, page_label, format_summary, urgency};
+use super::{Channel, ConfigFieldType, KindInfo, SecretText, validate_key};
+use crate::notification::limits::{MAX_PUSHOVER_TEXT_CHARS, MAX_PUSHOVER_TITLE_CHARS, MAX_PUSHOVER_URL_CHARS};
+use crate::notification::{AttemptResult, HttpResponse, HttpRequest, OutgoingMessage, Payload};
+use crate::secrets::FieldFormat;
 use hyperverge_protocol::json::trimmed;
 use hyperverge_protocol::problem::FieldProblem;
 use serde::{Deserialize, Serialize};
@@ -20,11 +20,11 @@ pub struct PushoverConfig {
     /// The recipient's user or group key.
     #[serde(deserialize_with = "trimmed")]
     pub user: String,
-    #[serde(default = "pushover", deserialize_with = "trimmed")]
+    #[serde(default = "default_url", deserialize_with = "trimmed")]
     pub url: String,
 }
 
-fn pushover() -> String {
+fn default_url() -> String {
     "https://api.pushover.net".to_owned()
 }
 
@@ -32,35 +32,35 @@ impl PushoverConfig {
     pub(super) const INFO: KindInfo = KindInfo {
         example: r#"{"token": "a…", "user": "u…"}"#,
         fields: &[
-            ("token", FieldForm::Key),
-            ("user", FieldForm::Key),
-            ("url", FieldForm::Optional(&FieldForm::Url)),
+            ("token", ConfigFieldType::Key),
+            ("user", ConfigFieldType::Key),
+            ("url", ConfigFieldType::Optional(&ConfigFieldType::Url)),
         ],
-        connections: 2,
-        ..KindInfo::PLAIN
+        max_connections: 2,
+        ..KindInfo::DEFAULT
     };
 }
 
 /// The response fields that identify an invalid key, or explain why the message reached nobody.
 #[derive(Default, Deserialize)]
-struct Answer {
+struct PushoverResponse {
     info: Option<String>,
     token: Option<String>,
     user: Option<String>,
 }
 
 impl Channel for PushoverConfig {
-    fn check(&self) -> Vec<FieldProblem> {
-        let mut problems = check_url(&self.url);
-        problems.extend(check_key("config.token", &self.token));
-        problems.extend(check_key("config.user", &self.user));
+    fn validate(&self) -> Vec<FieldProblem> {
+        let mut problems = validate_url(&self.url);
+        problems.extend(validate_key("config.token", &self.token));
+        problems.extend(validate_key("config.user", &self.user));
         problems
     }
 
     fn secrets(&mut self) -> Vec<SecretText<'_>> {
         vec![
-            SecretText { field: "config.token".into(), form: Form::Secret, text: &mut self.token },
-            SecretText { field: "config.user".into(), form: Form::Secret, text: &mut self.user },
+            SecretText { field: "config.token".into(), form: FieldFormat::Secret, text: &mut self.token },
+            SecretText { field: "config.user".into(), form: FieldFormat::Secret, text: &mut self.user },
         ]
     }
 
@@ -68,31 +68,31 @@ impl Channel for PushoverConfig {
         Some(&self.url)
     }
 
-    fn payload(&self, outgoing: &Outgoing) -> Payload {
-        let words = &outgoing.message;
+    fn payload(&self, outgoing: &OutgoingMessage) -> Payload {
+        let message = &outgoing.message;
         // Truncate the text before appending the links, so that the links stay intact.
-        let links = words.actions.iter().map(|link| format!("\n{}: {}", link.label, link.url));
+        let links = message.actions.iter().map(|link| format!("\n{}: {}", link.label, link.url));
         let links =
-            Some(links.collect::<String>()).filter(|it| it.len() < PUSHOVER_TEXT_CHARS * 2 / 3);
+            Some(links.collect::<String>()).filter(|text| text.len() < MAX_PUSHOVER_TEXT_CHARS * 2 / 3);
         let links = links.unwrap_or_default();
-        let text = [summary(words), lists(words)].join("\n\n");
-        let text = fitted(text.trim_end(), PUSHOVER_TEXT_CHARS - links.len(), |_| None);
+        let text = [format_summary(message), format_lists(message)].join("\n\n");
+        let text = escape_and_truncate(text.trim_end(), MAX_PUSHOVER_TEXT_CHARS - links.len(), |_| None);
 
         let priority = match urgency(outgoing) {
             // High priority bypasses the user's quiet hours.
             Urgency::Critical => 1,
             Urgency::Warning | Urgency::Info => 0,
-            Urgency::Good => -1,
+            Urgency::Resolved => -1,
         };
 
         let mut body = json!({
             "token": self.token,
             "user": self.user,
-            "title": fitted(&words.headline, PUSHOVER_TITLE_CHARS, |_| None),
+            "title": escape_and_truncate(&message.headline, MAX_PUSHOVER_TITLE_CHARS, |_| None),
             "message": text + &links,
             "priority": priority,
         });
-        if let Some(page) = page(words).filter(|page| page.len() <= PUSHOVER_URL_CHARS) {
+        if let Some(page) = page_url(message).filter(|page| page.len() <= MAX_PUSHOVER_URL_CHARS) {
             body["url"] = json!(page);
             body["url_title"] = json!(page_label(outgoing));
         }
@@ -100,25 +100,25 @@ impl Channel for PushoverConfig {
         Payload::Http(HttpRequest::new(url, &body))
     }
 
-    fn reads_answers(&self) -> bool {
+    fn needs_response_body(&self) -> bool {
         true
     }
 
-    fn judge(&self, answer: HttpAnswer) -> AttemptResult {
-        let said: Answer = serde_json::from_str(&answer.body).unwrap_or_default();
+    fn classify_response(&self, response: HttpResponse) -> AttemptResult {
+        let body: PushoverResponse = serde_json::from_str(&response.body).unwrap_or_default();
         let is_invalid = |field: Option<String>| field.as_deref() == Some("invalid");
-        let why = match answer.status {
-            400..=403 if is_invalid(said.token) => "Pushover does not know this token",
-            400..=403 if is_invalid(said.user) => "Pushover does not know this user or group",
-            200..=299 if said.info.is_some_and(|info| info.contains("no active devices")) => {
-                let why = "Pushover has no active device of this user".to_owned();
-                return AttemptResult::Undeliverable { why };
+        let error = match response.status {
+            400..=403 if is_invalid(body.token) => "Pushover does not know this token",
+            400..=403 if is_invalid(body.user) => "Pushover does not know this user or group",
+            200..=299 if body.info.is_some_and(|info| info.contains("no active devices")) => {
+                let error = "Pushover has no active device of this user".to_owned();
+                return AttemptResult::Undeliverable { error };
             }
             // Don't retry, because Pushover bans IP addresses that repeat rejected requests. HTTP
             // 429 means that the monthly quota is used up.
-            400..=499 => return AttemptResult::Undeliverable { why: answer.why },
-            _ => return answer.by_status(),
+            400..=499 => return AttemptResult::Undeliverable { error: response.description },
+            _ => return response.classify(),
         };
-        AttemptResult::Gone { why: format!("{why} ({})", answer.why) }
+        AttemptResult::Gone { error: format!("{error} ({})", response.description) }
     }
 }

@@ -2,7 +2,7 @@
 //! fields contain secrets.
 
 use super::ChannelConfig;
-use crate::secrets::{MARKER, percent_decoded, with_secrets};
+use crate::secrets::{MARKER, percent_decoded, restore_text};
 use hyperverge_protocol::egress::parse_url;
 use hyperverge_protocol::problem::FieldProblem;
 use hyperverge_protocol::redaction::Redactor;
@@ -12,34 +12,34 @@ use std::borrow::Cow;
 /// it.
 const SEPARATORS: [char; 6] = ['/', '?', '&', '=', ' ', ':'];
 /// Parts shorter than this are assumed not to be keys.
-const PART_BYTES: usize = 8;
+const MIN_SECRET_PART_BYTES: usize = 8;
 
 /// Returns a copy of `config` with each secret replaced by the redaction marker.
 pub fn redact_channel(config: &ChannelConfig) -> ChannelConfig {
-    let mut shown = config.clone();
-    for secret in shown.secrets() {
+    let mut redacted = config.clone();
+    for secret in redacted.secrets() {
         *secret.text = secret.form.redact(secret.text);
     }
-    shown
+    redacted
 }
 
 /// Redacts the channel's secrets from a response body, since some receivers echo the request URL.
-pub fn redact_answer(config: &ChannelConfig, answer: &str) -> String {
-    if answer.is_empty() {
+pub fn redact_response(config: &ChannelConfig, body: &str) -> String {
+    if body.is_empty() {
         return String::new();
     }
 
-    let mut found = Vec::new();
+    let mut patterns = Vec::new();
     for secret in config.clone().secrets() {
-        for whole in secret.form.secrets(secret.text) {
-            let whole = whole.trim_matches('"');
-            let parts = whole.split(SEPARATORS).filter(|part| part.len() >= PART_BYTES);
-            for part in parts.chain([whole]) {
-                found.extend([part.to_owned(), percent_decoded(part)]);
+        for value in secret.form.secrets(secret.text) {
+            let value = value.trim_matches('"');
+            let parts = value.split(SEPARATORS).filter(|part| part.len() >= MIN_SECRET_PART_BYTES);
+            for part in parts.chain([value]) {
+                patterns.extend([part.to_owned(), percent_decoded(part)]);
             }
         }
     }
-    Redactor::new(found, MARKER).redact(answer, &[answer.len()])
+    Redactor::new(patterns, MARKER).redact(body, &[body.len()])
 }
 
 /// Replaces the redaction markers in `new` with the secrets from the `stored` configuration.
@@ -48,42 +48,42 @@ pub fn redact_answer(config: &ChannelConfig, answer: &str) -> String {
 ///
 /// Returns an error for a redacted field that has no stored value, or whose secret would be sent to
 /// a different host.
-pub fn restore_channel(
+pub fn restore_channel_secrets(
     new: ChannelConfig,
     stored: Option<&ChannelConfig>,
 ) -> Result<ChannelConfig, FieldProblem> {
-    let Some(field) = marked(&new) else { return Ok(new) };
-    let refused = |rule: &str| Err(FieldProblem::new(field.clone(), rule));
-    let unknown = "must be given in full: `__redacted__` only keeps what this channel has";
+    let Some(field) = first_redacted_field(&new) else { return Ok(new) };
+    let reject = |message: &str| Err(FieldProblem::new(field.clone(), message));
+    let not_stored = "must be given in full: `__redacted__` only keeps what this channel has";
     let Some(stored) = stored.filter(|stored| stored.kind() == new.kind()) else {
-        return refused(unknown);
+        return reject(not_stored);
     };
 
-    let (mut whole, mut known) = (new.clone(), stored.clone());
-    let known = known.secrets();
-    for secret in whole.secrets() {
-        if let Some(known) = known.iter().find(|known| known.field == secret.field) {
-            *secret.text = with_secrets(secret.form, secret.text, known.text);
+    let (mut restored, mut stored_copy) = (new.clone(), stored.clone());
+    let stored_secrets = stored_copy.secrets();
+    for secret in restored.secrets() {
+        if let Some(original) = stored_secrets.iter().find(|original| original.field == secret.field) {
+            *secret.text = restore_text(secret.form, secret.text, original.text);
         }
     }
-    if marked(&whole).is_some() {
-        return refused(unknown);
+    if first_redacted_field(&restored).is_some() {
+        return reject(not_stored);
     }
 
     let origin = |config: &ChannelConfig| {
         config.destination().map(|url| parse_url(url).map(|url| url.origin()))
     };
-    if origin(&whole) != origin(stored) {
-        return refused("must be given in full, because it leads to another host");
+    if origin(&restored) != origin(stored) {
+        return reject("must be given in full, because it leads to another host");
     }
-    if redact_channel(&whole) != redact_channel(&new) {
-        return refused("must be given in full: the text around the marker changed");
+    if redact_channel(&restored) != redact_channel(&new) {
+        return reject("must be given in full: the text around the marker changed");
     }
-    Ok(whole)
+    Ok(restored)
 }
 
 /// Returns the first field that contains a redaction marker.
-fn marked(config: &ChannelConfig) -> Option<Cow<'static, str>> {
+fn first_redacted_field(config: &ChannelConfig) -> Option<Cow<'static, str>> {
     let mut config = config.clone();
     let mut secrets = config.secrets().into_iter();
     secrets.find(|secret| secret.text.contains(MARKER)).map(|secret| secret.field)
@@ -99,8 +99,8 @@ mod tests {
     }
 
     #[test]
-    fn keys_in_a_url_are_hidden_and_kept() {
-        for (url, shown) in [
+    fn url_keys_are_redacted_and_restored() {
+        for (url, expected) in [
             (
                 "https://a.test/hooks/T0123/B0123456789/abcdEFGH0123ijkl",
                 "https://a.test/hooks/T0123/B0123456789/#",
@@ -110,25 +110,25 @@ mod tests {
             ("https://a.test/7c9e6679-7425-40de-944b-e07fc1f90ae7/x", "https://a.test/#/x"),
         ] {
             let redacted = redact_channel(&webhook(url));
-            assert_eq!(redacted, webhook(&shown.replace('#', MARKER)));
-            assert_eq!(restore_channel(redacted, Some(&webhook(url))), Ok(webhook(url)));
+            assert_eq!(redacted, webhook(&expected.replace('#', MARKER)));
+            assert_eq!(restore_channel_secrets(redacted, Some(&webhook(url))), Ok(webhook(url)));
         }
     }
 
     #[test]
-    fn answer_keeps_no_part_of_a_key() {
+    fn response_redaction_covers_partial_and_escaped_keys() {
         for length in [8, 80, 2_000] {
             let key = &"k4Jq/81L".repeat(length / 8);
             let config = webhook(&format!("https://a.test/in?token={}", key.replace('/', "%2F")));
-            for said in [key, &key.replace('/', "\\/"), &key[..length.min(30)]] {
-                let shown = redact_answer(&config, &format!("bad key <{said}>"));
-                assert_eq!(shown, format!("bad key <{MARKER}>"), "{said}");
+            for echoed in [key, &key.replace('/', "\\/"), &key[..length.min(30)]] {
+                let redacted = redact_response(&config, &format!("bad key <{echoed}>"));
+                assert_eq!(redacted, format!("bad key <{MARKER}>"), "{echoed}");
             }
         }
     }
 
     #[test]
-    fn a_key_goes_to_no_other_host() {
+    fn secret_is_not_restored_for_different_origin() {
         let stored = webhook("https://a.test/in?token=abc");
         for url in [
             "https://b.test/in?token=#",
@@ -137,27 +137,27 @@ mod tests {
             "https://a.test/in?x=#",
         ] {
             let url = url.replace('#', MARKER);
-            assert!(restore_channel(webhook(&url), Some(&stored)).is_err(), "{url}");
-            assert!(restore_channel(webhook(&url), None).is_err(), "{url}");
+            assert!(restore_channel_secrets(webhook(&url), Some(&stored)).is_err(), "{url}");
+            assert!(restore_channel_secrets(webhook(&url), None).is_err(), "{url}");
         }
 
-        let moved = webhook(&format!("https://a.test/out?token={MARKER}"));
+        let new_path = webhook(&format!("https://a.test/out?token={MARKER}"));
         assert_eq!(
-            restore_channel(moved, Some(&stored)),
+            restore_channel_secrets(new_path, Some(&stored)),
             Ok(webhook("https://a.test/out?token=abc"))
         );
     }
 
     #[test]
-    fn a_slack_url_is_secret_as_a_whole_and_never_quoted() {
+    fn slack_url_path_is_fully_redacted() {
         let slack = |url: &str| ChannelConfig::SlackWebhook(SlackWebhookConfig { url: url.into() });
         let stored = slack("https://hooks.slack.com/services/T0/B0/x");
-        let shown = redact_channel(&stored);
-        assert_eq!(shown, slack("https://hooks.slack.com/__redacted__"));
-        assert_eq!(restore_channel(shown.clone(), Some(&stored)), Ok(stored.clone()));
-        assert!(restore_channel(shown, Some(&webhook("https://hooks.slack.com/x"))).is_err());
+        let redacted = redact_channel(&stored);
+        assert_eq!(redacted, slack("https://hooks.slack.com/__redacted__"));
+        assert_eq!(restore_channel_secrets(redacted.clone(), Some(&stored)), Ok(stored.clone()));
+        assert!(restore_channel_secrets(redacted, Some(&webhook("https://hooks.slack.com/x"))).is_err());
 
-        let answer = "Cannot POST /services/T0/B0/x";
-        assert_eq!(redact_answer(&stored, answer), "Cannot POST /__redacted__");
+        let response = "Cannot POST /services/T0/B0/x";
+        assert_eq!(redact_response(&stored, response), "Cannot POST /__redacted__");
     }
 }

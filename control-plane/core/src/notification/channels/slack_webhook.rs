@@ -3,12 +3,12 @@
 //! All text is escaped, and everything except links is sent as unformatted `plain_text`. This
 //! prevents a monitor name or a target's response from injecting mentions or links.
 
-use super::webhook::check_url;
-use super::words::{fitted, links, lists, page, sender, summary};
-use super::{Channel, FieldForm, KindInfo, SecretText};
-use crate::notification::limits::{SLACK_HEADER_CHARS, SLACK_SECTION_CHARS, SLACK_TEXT_CHARS};
-use crate::notification::{AttemptResult, HttpAnswer, HttpRequest, Outgoing, Payload};
-use crate::secrets::{Form, MARKER};
+use super::webhook::validate_url;
+use super::words::{escape_and_truncate, message_links, format_lists, page_url, footer_text, format_summary};
+use super::{Channel, ConfigFieldType, KindInfo, SecretText};
+use crate::notification::limits::{MAX_SLACK_HEADER_CHARS, MAX_SLACK_SECTION_CHARS, MAX_SLACK_TEXT_CHARS};
+use crate::notification::{AttemptResult, HttpResponse, HttpRequest, OutgoingMessage, Payload};
+use crate::secrets::{FieldFormat, MARKER};
 use hyperverge_protocol::egress::parse_url;
 use hyperverge_protocol::json::trimmed;
 use hyperverge_protocol::problem::FieldProblem;
@@ -24,7 +24,7 @@ pub struct SlackWebhookConfig {
 }
 
 /// Known Slack errors, as `(code, is_permanent, description)`.
-const REFUSALS: [(&str, bool, &str); 8] = [
+const KNOWN_ERRORS: [(&str, bool, &str); 8] = [
     ("no_service", true, "the webhook was deleted in Slack"),
     ("no_team", true, "the Slack workspace does not exist"),
     ("invalid_token", true, "the webhook's URL is wrong or was revoked"),
@@ -38,51 +38,51 @@ const REFUSALS: [(&str, bool, &str); 8] = [
 impl SlackWebhookConfig {
     pub(super) const INFO: KindInfo = KindInfo {
         example: r#"{"url": "https://hooks.slack.com/services/…"}"#,
-        fields: &[("url", FieldForm::Url)],
-        ..KindInfo::PLAIN
+        fields: &[("url", ConfigFieldType::Url)],
+        ..KindInfo::DEFAULT
     };
 }
 
 impl Channel for SlackWebhookConfig {
-    fn check(&self) -> Vec<FieldProblem> {
-        let problems = check_url(&self.url);
-        if !problems.is_empty() || may_be_webhook(&self.url) {
+    fn validate(&self) -> Vec<FieldProblem> {
+        let problems = validate_url(&self.url);
+        if !problems.is_empty() || looks_like_webhook_url(&self.url) {
             return problems;
         }
-        let rule = "must be the whole URL of an incoming webhook, \
+        let error = "must be the whole URL of an incoming webhook, \
                     such as https://hooks.slack.com/services/T…/B…/…";
-        vec![FieldProblem::new("config.url", rule)]
+        vec![FieldProblem::new("config.url", error)]
     }
 
     fn secrets(&mut self) -> Vec<SecretText<'_>> {
-        vec![SecretText { field: "config.url".into(), form: Form::AfterHost, text: &mut self.url }]
+        vec![SecretText { field: "config.url".into(), form: FieldFormat::SecretPathUrl, text: &mut self.url }]
     }
 
     fn destination(&self) -> Option<&str> {
         Some(&self.url)
     }
 
-    fn payload(&self, outgoing: &Outgoing) -> Payload {
-        Payload::Http(HttpRequest::new(self.url.clone(), &message(outgoing)))
+    fn payload(&self, outgoing: &OutgoingMessage) -> Payload {
+        Payload::Http(HttpRequest::new(self.url.clone(), &build_message(outgoing)))
     }
 
-    fn judge(&self, answer: HttpAnswer) -> AttemptResult {
-        let word = answer.body.trim();
-        let known_error = REFUSALS.iter().find(|(known_code, ..)| *known_code == word);
-        let why = match known_error {
-            Some((word, _, meaning)) => format!("{meaning} (Slack answered {word})"),
-            None => answer.why.clone(),
+    fn classify_response(&self, response: HttpResponse) -> AttemptResult {
+        let code = response.body.trim();
+        let known_error = KNOWN_ERRORS.iter().find(|(known_code, ..)| *known_code == code);
+        let error = match known_error {
+            Some((code, _, description)) => format!("{description} (Slack answered {code})"),
+            None => response.description.clone(),
         };
-        match (answer.status, known_error) {
-            (400..=499, Some((_, true, _))) => AttemptResult::Gone { why },
-            _ => HttpAnswer { why, ..answer }.refused_by_status(),
+        match (response.status, known_error) {
+            (400..=499, Some((_, true, _))) => AttemptResult::Gone { error },
+            _ => HttpResponse { description: error, ..response }.classify_strict(),
         }
     }
 }
 
 /// Returns `true` if `url` could be an incoming webhook. Slack's own URLs have a fixed format, but
 /// compatible servers may use any path.
-fn may_be_webhook(url: &str) -> bool {
+fn looks_like_webhook_url(url: &str) -> bool {
     let Ok(url) = parse_url(url) else { return false };
     let (host, path) = (url.host_str().unwrap_or_default(), url.path().trim_matches('/'));
     if path == MARKER {
@@ -95,19 +95,19 @@ fn may_be_webhook(url: &str) -> bool {
     ids.is_some_and(|ids| ids.split('/').filter(|id| !id.is_empty()).count() == 3)
 }
 
-pub(super) fn message(outgoing: &Outgoing) -> Value {
-    let words = &outgoing.message;
-    let (summary, lists) = (summary(words), lists(words));
-    let page = page(words).unwrap_or_default();
+pub(super) fn build_message(outgoing: &OutgoingMessage) -> Value {
+    let content = &outgoing.message;
+    let (summary, lists) = (format_summary(content), format_lists(content));
+    let page = page_url(content).unwrap_or_default();
     let mut blocks = vec![json!({
-        "type": "header", "text": plain_text(&words.headline, SLACK_HEADER_CHARS)
+        "type": "header", "text": plain_text(&content.headline, MAX_SLACK_HEADER_CHARS)
     })];
 
     // Put the links first, because mobile clients may collapse long text.
     let link = |(label, url): (&str, String)| {
-        format!("<{}|{label}>", escaped(&url.replace('|', "%7C"), SLACK_SECTION_CHARS))
+        format!("<{}|{label}>", escape_text(&url.replace('|', "%7C"), MAX_SLACK_SECTION_CHARS))
     };
-    let links: Vec<String> = links(outgoing).into_iter().map(link).collect();
+    let links: Vec<String> = message_links(outgoing).into_iter().map(link).collect();
     if !links.is_empty() {
         let text = json!({ "type": "mrkdwn", "text": links.join("  "), "verbatim": true });
         blocks.push(json!({ "type": "section", "text": text }));
@@ -115,17 +115,17 @@ pub(super) fn message(outgoing: &Outgoing) -> Value {
 
     for text in [&summary, &lists] {
         if !text.is_empty() {
-            let text = plain_text(text, SLACK_SECTION_CHARS);
+            let text = plain_text(text, MAX_SLACK_SECTION_CHARS);
             blocks.push(json!({ "type": "section", "text": text }));
         }
     }
-    let sender = plain_text(&sender(outgoing), SLACK_SECTION_CHARS);
+    let sender = plain_text(&footer_text(outgoing), MAX_SLACK_SECTION_CHARS);
     blocks.push(json!({ "type": "context", "elements": [sender] }));
 
     // This fallback text appears in push notifications, and on servers that don't support blocks.
-    let text = [words.headline.as_str(), &page, &summary, &lists].join("\n");
+    let text = [content.headline.as_str(), &page, &summary, &lists].join("\n");
     json!({
-        "text": escaped(text.trim_end(), SLACK_TEXT_CHARS),
+        "text": escape_text(text.trim_end(), MAX_SLACK_TEXT_CHARS),
         "blocks": blocks,
         "unfurl_links": false,
         "unfurl_media": false,
@@ -133,12 +133,12 @@ pub(super) fn message(outgoing: &Outgoing) -> Value {
 }
 
 fn plain_text(text: &str, limit: usize) -> Value {
-    json!({ "type": "plain_text", "text": escaped(text, limit), "emoji": false })
+    json!({ "type": "plain_text", "text": escape_text(text, limit), "emoji": false })
 }
 
 /// Escapes `&`, `<` and `>` as HTML entities, and truncates the result to `limit`.
-fn escaped(text: &str, limit: usize) -> String {
-    fitted(text, limit, |c| match c {
+fn escape_text(text: &str, limit: usize) -> String {
+    escape_and_truncate(text, limit, |c| match c {
         '&' => Some("&amp;"),
         '<' => Some("&lt;"),
         '>' => Some("&gt;"),
@@ -159,8 +159,8 @@ mod tests {
         SlackWebhookConfig { url: URL.into() }
     }
 
-    fn sent(message: Message) -> Value {
-        let outgoing = Outgoing {
+    fn request_body(message: Message) -> Value {
+        let outgoing = OutgoingMessage {
             id: DeliveryId::nil(),
             channel_name: "ops".into(),
             recipient: String::new(),
@@ -176,7 +176,7 @@ mod tests {
         serde_json::from_str(&request.body).unwrap()
     }
 
-    fn message(headline: &str, link: &str) -> Message {
+    fn test_message(headline: &str, link: &str) -> Message {
         Message {
             headline: headline.into(),
             lead: "It is down".into(),
@@ -190,7 +190,7 @@ mod tests {
     }
 
     #[test]
-    fn long_texts_are_cut_within_slacks_limits_and_never_within_an_entity() {
+    fn truncation_respects_limits_and_entities() {
         for (text, limit, expected) in [
             ("a<b>&c", 20, "a&lt;b&gt;&amp;c"),
             ("abcd", 4, "abcd"),
@@ -199,15 +199,15 @@ mod tests {
             ("ab&", 7, "ab&amp;"),
             ("a🦀🦀", 4, "a🦀…"),
         ] {
-            assert_eq!(escaped(text, limit), expected, "{text}");
+            assert_eq!(escape_text(text, limit), expected, "{text}");
         }
 
-        let mut long = message(&"<".repeat(200), "");
+        let mut long = test_message(&"<".repeat(200), "");
         long.regions = vec!["&".repeat(300); 64];
-        let sent = sent(long);
+        let body = request_body(long);
         let length = |text: &Value| text.as_str().unwrap().encode_utf16().count();
-        assert!(length(&sent["text"]) <= 4_000);
-        for block in sent["blocks"].as_array().unwrap() {
+        assert!(length(&body["text"]) <= 4_000);
+        for block in body["blocks"].as_array().unwrap() {
             let limit = if block["type"] == "header" { 150 } else { 3_000 };
             let text = block.get("text").unwrap_or(&block["elements"][0]);
             assert!((1..=limit).contains(&length(&text["text"])), "{block}");
@@ -215,25 +215,25 @@ mod tests {
     }
 
     #[test]
-    fn only_a_page_that_exists_is_linked() {
-        let link = |url: &str| sent(message("x", url))["blocks"][1]["text"]["text"].clone();
+    fn link_is_omitted_without_absolute_url() {
+        let link = |url: &str| request_body(test_message("x", url))["blocks"][1]["text"]["text"].clone();
         assert_eq!(
             link("https://hv.test/?a=1&b=|"),
             "<https://hv.test/?a=1&amp;b=%7C|Open HyperVerge>"
         );
-        for none in ["", "/#incident-1"] {
-            assert_eq!(link(none), "It is down", "{none}");
+        for invalid_url in ["", "/#incident-1"] {
+            assert_eq!(link(invalid_url), "It is down", "{invalid_url}");
         }
     }
 
     #[test]
-    fn only_the_url_of_a_webhook_is_taken() {
-        let read =
-            |url: &str| ChannelConfig::read(ChannelKind::SlackWebhook, json!({ "url": url }));
+    fn accepts_only_incoming_webhook_urls() {
+        let parse =
+            |url: &str| ChannelConfig::parse(ChannelKind::SlackWebhook, json!({ "url": url }));
         for url in
             [URL, "https://chat.example.com/hooks/abc", " https://hooks.slack.com/services/T/B/X\n"]
         {
-            assert!(read(url).is_ok(), "{url}");
+            assert!(parse(url).is_ok(), "{url}");
         }
         for url in [
             "https://hooks.slack.com/T0123",
@@ -243,21 +243,21 @@ mod tests {
             "https://chat.example.com",
             "hooks.slack.com/services/T0123/B0456/abc",
         ] {
-            let problems = read(url).expect_err(url);
+            let problems = parse(url).expect_err(url);
             assert_eq!(problems[0].field, "config.url", "{url}");
             assert!(!problems[0].rule.contains(url), "{url}");
         }
     }
 
     #[test]
-    fn slacks_answers_are_told_apart() {
-        let judge = |status, body: &str| {
-            let (body, why) = (body.to_owned(), format!("answered {status}"));
-            config().judge(HttpAnswer { status, retry_after: None, body, why })
+    fn classifies_slack_responses() {
+        let classify = |status, body: &str| {
+            let (body, error) = (body.to_owned(), format!("answered {status}"));
+            config().classify_response(HttpResponse { status, retry_after: None, body, description: error })
         };
-        let gone = |why: &str| AttemptResult::Gone { why: why.into() };
-        let rejected = |why: &str| AttemptResult::Rejected { why: why.into() };
-        let failed = |why: &str| AttemptResult::Failed { why: why.into(), retry_after: None };
+        let gone = |error: &str| AttemptResult::Gone { error: error.into() };
+        let rejected = |error: &str| AttemptResult::Rejected { error: error.into() };
+        let failed = |error: &str| AttemptResult::Failed { error: error.into(), retry_after: None };
         let deleted = "the webhook was deleted in Slack (Slack answered no_service)";
         let unreadable = "Slack cannot read the message (Slack answered invalid_payload)";
 
@@ -272,7 +272,7 @@ mod tests {
             (500, "no_service", failed(deleted)),
             (302, "", failed("answered 302")),
         ] {
-            assert_eq!(judge(status, body), expected, "{status} {body}");
+            assert_eq!(classify(status, body), expected, "{status} {body}");
         }
     }
 }

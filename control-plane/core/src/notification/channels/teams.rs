@@ -1,12 +1,12 @@
 //! The `teams` channel, which posts cards to a Microsoft Teams channel or chat through a workflow's
 //! webhook.
 
-use super::webhook::check_url;
-use super::words::{Urgency, links, lists, look, sender, summary};
-use super::{Channel, FieldForm, KindInfo, SecretText};
-use crate::notification::limits::TEAMS_CARD_BYTES;
-use crate::notification::{AttemptResult, HttpAnswer, HttpRequest, Outgoing, Payload};
-use crate::secrets::Form;
+use super::webhook::validate_url;
+use super::words::{Urgency, message_links, format_lists, display_urgency, footer_text, format_summary};
+use super::{Channel, ConfigFieldType, KindInfo, SecretText};
+use crate::notification::limits::MAX_TEAMS_CARD_BYTES;
+use crate::notification::{AttemptResult, HttpResponse, HttpRequest, OutgoingMessage, Payload};
+use crate::secrets::FieldFormat;
 use hyperverge_protocol::egress::parse_url;
 use hyperverge_protocol::json::trimmed;
 use hyperverge_protocol::problem::FieldProblem;
@@ -24,72 +24,72 @@ pub struct TeamsConfig {
 impl TeamsConfig {
     pub(super) const INFO: KindInfo = KindInfo {
         example: r#"{"url": "https://….environment.api.powerplatform.com/…"}"#,
-        fields: &[("url", FieldForm::Url)],
-        ..KindInfo::PLAIN
+        fields: &[("url", ConfigFieldType::Url)],
+        ..KindInfo::DEFAULT
     };
 }
 
 impl Channel for TeamsConfig {
-    fn check(&self) -> Vec<FieldProblem> {
-        let problems = check_url(&self.url);
-        let host = parse_url(&self.url).ok();
-        let host = host.as_ref().and_then(|url| url.host_str()).unwrap_or_default();
-        let connectors = ["webhook.office.com", "outlook.office.com", "outlook.office365.com"];
-        if !problems.is_empty() || !connectors.iter().any(|old| host.ends_with(old)) {
+    fn validate(&self) -> Vec<FieldProblem> {
+        let problems = validate_url(&self.url);
+        let parsed = parse_url(&self.url).ok();
+        let host = parsed.as_ref().and_then(|url| url.host_str()).unwrap_or_default();
+        let legacy_hosts = ["webhook.office.com", "outlook.office.com", "outlook.office365.com"];
+        if !problems.is_empty() || !legacy_hosts.iter().any(|legacy_host| host.ends_with(legacy_host)) {
             return problems;
         }
-        let rule =
+        let error =
             "must be the URL of a workflow: Microsoft has switched off connectors such as this";
-        vec![FieldProblem::new("config.url", rule)]
+        vec![FieldProblem::new("config.url", error)]
     }
 
     fn secrets(&mut self) -> Vec<SecretText<'_>> {
-        vec![SecretText { field: "config.url".into(), form: Form::AfterHost, text: &mut self.url }]
+        vec![SecretText { field: "config.url".into(), form: FieldFormat::SecretPathUrl, text: &mut self.url }]
     }
 
     fn destination(&self) -> Option<&str> {
         Some(&self.url)
     }
 
-    fn payload(&self, outgoing: &Outgoing) -> Payload {
-        Payload::Http(HttpRequest::new(self.url.clone(), &message(outgoing)))
+    fn payload(&self, outgoing: &OutgoingMessage) -> Payload {
+        Payload::Http(HttpRequest::new(self.url.clone(), &build_message(outgoing)))
     }
 
-    fn judge(&self, answer: HttpAnswer) -> AttemptResult {
-        answer.refused_by_status()
+    fn classify_response(&self, response: HttpResponse) -> AttemptResult {
+        response.classify_strict()
     }
 }
 
-fn message(outgoing: &Outgoing) -> Value {
-    let words = &outgoing.message;
-    let colour = match look(outgoing) {
+fn build_message(outgoing: &OutgoingMessage) -> Value {
+    let content = &outgoing.message;
+    let colour = match display_urgency(outgoing) {
         Urgency::Critical => "attention",
         Urgency::Warning => "warning",
         Urgency::Info => "accent",
-        Urgency::Good => "good",
+        Urgency::Resolved => "good",
     };
-    let mut headline = line(&words.headline);
+    let mut headline = text_block(&content.headline);
     headline["inlines"][0]["weight"] = json!("bolder");
     headline["inlines"][0]["size"] = json!("large");
     headline["inlines"][0]["color"] = json!(colour);
 
     let mut body = vec![headline];
-    let text = [summary(words), lists(words)].join("\n");
+    let text = [format_summary(content), format_lists(content)].join("\n");
     let mut bytes = 0;
     for text in text.lines().filter(|line| !line.is_empty()) {
-        let line = line(text);
+        let line = text_block(text);
         bytes += line.to_string().len();
-        if bytes > TEAMS_CARD_BYTES {
-            body.push(self::line("…"));
+        if bytes > MAX_TEAMS_CARD_BYTES {
+            body.push(self::text_block("…"));
             break;
         }
         body.push(line);
     }
 
-    let mut last = line(&sender(outgoing));
-    last["inlines"][0]["isSubtle"] = json!(true);
-    last["inlines"][0]["size"] = json!("small");
-    body.push(last);
+    let mut footer = text_block(&footer_text(outgoing));
+    footer["inlines"][0]["isSubtle"] = json!(true);
+    footer["inlines"][0]["size"] = json!("small");
+    body.push(footer);
 
     let mut card = json!({
         "$schema": "http://adaptivecards.io/schemas/adaptive-card.json",
@@ -99,7 +99,7 @@ fn message(outgoing: &Outgoing) -> Value {
         "body": body,
     });
     let button = |(label, url)| json!({ "type": "Action.OpenUrl", "title": label as &str, "url": url as String });
-    let buttons: Vec<Value> = links(outgoing).into_iter().map(button).collect();
+    let buttons: Vec<Value> = message_links(outgoing).into_iter().map(button).collect();
     if !buttons.is_empty() {
         card["actions"] = json!(buttons);
     }
@@ -112,7 +112,7 @@ fn message(outgoing: &Outgoing) -> Value {
 
 /// Builds a line of plain text. Uses a `RichTextBlock` because Teams would interpret markup in a
 /// `TextBlock`.
-fn line(text: &str) -> Value {
+fn text_block(text: &str) -> Value {
     let run = json!({ "type": "TextRun", "text": text });
     json!({ "type": "RichTextBlock", "inlines": [run], "spacing": "small" })
 }

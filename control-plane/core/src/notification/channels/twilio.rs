@@ -1,22 +1,22 @@
 //! The `twilio` channel, which sends each recipient an SMS or reads the notification aloud in a
 //! phone call.
 
-use super::webhook::check_url;
-use super::words::{Urgency, fitted, page, urgency};
-use super::{Channel, FieldForm, KindInfo, SecretText, check_key, list};
-use crate::notification::limits::{PHONE_RECIPIENTS, SMS_TEXT_CHARS};
-use crate::notification::{AttemptResult, HttpAnswer, HttpRequest, Outgoing, Payload};
-use crate::secrets::Form;
+use super::webhook::validate_url;
+use super::words::{Urgency, escape_and_truncate, page_url, urgency};
+use super::{Channel, ConfigFieldType, KindInfo, SecretText, validate_key, string_or_list};
+use crate::notification::limits::{MAX_PHONE_RECIPIENTS, MAX_SMS_TEXT_CHARS};
+use crate::notification::{AttemptResult, HttpResponse, HttpRequest, OutgoingMessage, Payload};
+use crate::secrets::FieldFormat;
 use hyperverge_protocol::json::trimmed;
 use hyperverge_protocol::problem::FieldProblem;
 use serde::{Deserialize, Deserializer, Serialize};
 
 /// Twilio drops an SMS that it can't send within this many seconds, rather than delivering it hours
 /// late.
-const VALID_SECONDS: &str = "900";
+const VALIDITY_PERIOD_SECS: &str = "900";
 /// Twilio's error code for a US SMS sent from a number without a registered campaign.
-const UNREGISTERED: u32 = 30_034;
-const NUMBER_RULE: &str = "must be a phone number with its country, such as +4915112345678";
+const UNREGISTERED_SENDER_CODE: u32 = 30_034;
+const INVALID_NUMBER_MESSAGE: &str = "must be a phone number with its country, such as +4915112345678";
 
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(deny_unknown_fields)]
@@ -30,14 +30,14 @@ pub struct TwilioConfig {
     pub token: String,
     /// One of the account's phone numbers. For SMS, this can also be a sender name or a messaging
     /// service SID.
-    #[serde(deserialize_with = "sender")]
+    #[serde(deserialize_with = "deserialize_sender")]
     pub from: String,
-    #[serde(deserialize_with = "numbers")]
+    #[serde(deserialize_with = "deserialize_numbers")]
     pub to: Vec<String>,
     /// Whether to call instead of sending an SMS. Resolutions are always sent by SMS.
     #[serde(default, skip_serializing_if = "std::ops::Not::not")]
     pub call: bool,
-    #[serde(default = "twilio", deserialize_with = "trimmed")]
+    #[serde(default = "default_url", deserialize_with = "trimmed")]
     pub url: String,
 }
 
@@ -50,7 +50,7 @@ struct Receipt {
     error_code: Option<u32>,
 }
 
-fn twilio() -> String {
+fn default_url() -> String {
     "https://api.twilio.com".to_owned()
 }
 
@@ -58,21 +58,21 @@ impl TwilioConfig {
     pub(super) const INFO: KindInfo = KindInfo {
         example: r#"{"account_sid": "AC…", "token": "…", "from": "+1…", "to": ["+49…"]}"#,
         fields: &[
-            ("account_sid", FieldForm::Key),
-            ("api_key", FieldForm::Optional(&FieldForm::Key)),
-            ("token", FieldForm::Key),
-            ("from", FieldForm::Line),
-            ("to", FieldForm::Numbers),
-            ("call", FieldForm::Optional(&FieldForm::Flag)),
-            ("url", FieldForm::Optional(&FieldForm::Url)),
+            ("account_sid", ConfigFieldType::Key),
+            ("api_key", ConfigFieldType::Optional(&ConfigFieldType::Key)),
+            ("token", ConfigFieldType::Key),
+            ("from", ConfigFieldType::Password),
+            ("to", ConfigFieldType::PhoneNumbers),
+            ("call", ConfigFieldType::Optional(&ConfigFieldType::Flag)),
+            ("url", ConfigFieldType::Optional(&ConfigFieldType::Url)),
         ],
-        ..KindInfo::PLAIN
+        ..KindInfo::DEFAULT
     };
 }
 
 impl Channel for TwilioConfig {
-    fn check(&self) -> Vec<FieldProblem> {
-        let mut problems = check_url(&self.url);
+    fn validate(&self) -> Vec<FieldProblem> {
+        let mut problems = validate_url(&self.url);
         if self.account_sid.is_empty()
             || !self.account_sid.bytes().all(|b| b.is_ascii_alphanumeric())
         {
@@ -81,25 +81,25 @@ impl Channel for TwilioConfig {
                 "must be letters and digits, such as AC0123…",
             ));
         }
-        problems.extend(self.api_key.as_ref().and_then(|key| check_key("config.api_key", key)));
-        problems.extend(check_key("config.token", &self.token));
-        problems.extend(match self.call && !is_number(&self.from) {
-            true => Some(FieldProblem::new("config.from", NUMBER_RULE)),
-            false => super::check_line("config.from", &self.from),
+        problems.extend(self.api_key.as_ref().and_then(|key| validate_key("config.api_key", key)));
+        problems.extend(validate_key("config.token", &self.token));
+        problems.extend(match self.call && !is_phone_number(&self.from) {
+            true => Some(FieldProblem::new("config.from", INVALID_NUMBER_MESSAGE)),
+            false => super::validate_password("config.from", &self.from),
         });
 
-        if !(1..=PHONE_RECIPIENTS).contains(&self.to.len()) {
+        if !(1..=MAX_PHONE_RECIPIENTS).contains(&self.to.len()) {
             problems.push(FieldProblem::new(
                 "config.to",
-                format!("must hold 1 to {PHONE_RECIPIENTS} numbers"),
+                format!("must hold 1 to {MAX_PHONE_RECIPIENTS} numbers"),
             ));
             return problems;
         }
-        let wrong = self.to.iter().enumerate().filter(|(_, number)| !is_number(number));
+        let invalid = self.to.iter().enumerate().filter(|(_, number)| !is_phone_number(number));
         problems.extend(
-            wrong.map(|(index, _)| FieldProblem::new(format!("config.to[{index}]"), NUMBER_RULE)),
+            invalid.map(|(index, _)| FieldProblem::new(format!("config.to[{index}]"), INVALID_NUMBER_MESSAGE)),
         );
-        crate::notification::route::repeated(&self.to, "config.to", &mut problems);
+        crate::notification::route::report_duplicates(&self.to, "config.to", &mut problems);
         problems
     }
 
@@ -108,22 +108,22 @@ impl Channel for TwilioConfig {
     }
 
     fn secrets(&mut self) -> Vec<SecretText<'_>> {
-        vec![SecretText { field: "config.token".into(), form: Form::Secret, text: &mut self.token }]
+        vec![SecretText { field: "config.token".into(), form: FieldFormat::Secret, text: &mut self.token }]
     }
 
     fn destination(&self) -> Option<&str> {
         Some(&self.url)
     }
 
-    fn payload(&self, outgoing: &Outgoing) -> Payload {
+    fn payload(&self, outgoing: &OutgoingMessage) -> Payload {
         let is_service = self.from.starts_with("MG") && self.from.len() == 34;
         let from = (if is_service { "MessagingServiceSid" } else { "From" }, self.from.clone());
         let mut fields = vec![("To", outgoing.recipient.clone()), from];
-        let resource = if self.call && urgency(outgoing) != Urgency::Good {
-            fields.push(("Twiml", speech(outgoing)));
+        let resource = if self.call && urgency(outgoing) != Urgency::Resolved {
+            fields.push(("Twiml", call_twiml(outgoing)));
             "Calls"
         } else {
-            fields.extend([("Body", sms(outgoing)), ("ValidityPeriod", VALID_SECONDS.to_owned())]);
+            fields.extend([("Body", sms_text(outgoing)), ("ValidityPeriod", VALIDITY_PERIOD_SECS.to_owned())]);
             "Messages"
         };
 
@@ -132,48 +132,48 @@ impl Channel for TwilioConfig {
             format!("{base}/2010-04-01/Accounts/{account}/{resource}.json"),
             &fields,
         );
-        Payload::Http(request.with_password(self.api_key.as_ref().unwrap_or(account), &self.token))
+        Payload::Http(request.with_basic_auth(self.api_key.as_ref().unwrap_or(account), &self.token))
     }
 
     /// Classifies by status alone, so that an error for one number doesn't disable the whole
     /// channel.
-    fn judge(&self, answer: HttpAnswer) -> AttemptResult {
-        answer.refused_by_status()
+    fn classify_response(&self, response: HttpResponse) -> AttemptResult {
+        response.classify_strict()
     }
 
-    fn reads_answers(&self) -> bool {
+    fn needs_response_body(&self) -> bool {
         true
     }
 
     /// Requests a receipt for SMS only, because a call can ring for longer than a delivery attempt
     /// may take.
-    fn receipt(&self, answer: &str) -> Option<HttpRequest> {
-        let sid = serde_json::from_str::<Receipt>(answer).ok()?.sid;
+    fn receipt_request(&self, response_body: &str) -> Option<HttpRequest> {
+        let sid = serde_json::from_str::<Receipt>(response_body).ok()?.sid;
         let is_sms = sid.starts_with("SM") && sid.bytes().all(|b| b.is_ascii_alphanumeric());
         let (base, account) = (self.url.trim_end_matches('/'), &self.account_sid);
         let url = format!("{base}/2010-04-01/Accounts/{account}/Messages/{sid}.json");
         let request = HttpRequest { method: "GET", ..HttpRequest::form(url, &[]) };
-        is_sms.then(|| request.with_password(self.api_key.as_ref().unwrap_or(account), &self.token))
+        is_sms.then(|| request.with_basic_auth(self.api_key.as_ref().unwrap_or(account), &self.token))
     }
 
-    fn judge_receipt(&self, answer: &HttpAnswer) -> Option<AttemptResult> {
+    fn classify_receipt(&self, response: &HttpResponse) -> Option<AttemptResult> {
         let receipt =
-            serde_json::from_str::<Receipt>(&answer.body).ok().filter(|_| answer.status == 200);
+            serde_json::from_str::<Receipt>(&response.body).ok().filter(|_| response.status == 200);
         // Assume success if the status is unavailable, because send-only API keys can't read it.
         let Some(Receipt { status, error_code, .. }) = receipt else {
             return Some(AttemptResult::Accepted);
         };
 
         let hint = match error_code {
-            Some(UNREGISTERED) => {
-                format!(" (error {UNREGISTERED}: register the number for A2P 10DLC)")
+            Some(UNREGISTERED_SENDER_CODE) => {
+                format!(" (error {UNREGISTERED_SENDER_CODE}: register the number for A2P 10DLC)")
             }
             Some(code) => format!(" (error {code})"),
             None => String::new(),
         };
         match status.as_str() {
             "failed" | "undelivered" => Some(AttemptResult::Undeliverable {
-                why: format!("Twilio could not deliver the SMS{hint}"),
+                error: format!("Twilio could not deliver the SMS{hint}"),
             }),
             "delivered" => Some(AttemptResult::Accepted),
             _ => None,
@@ -183,16 +183,16 @@ impl Channel for TwilioConfig {
 
 /// Builds the SMS text from the headline and one link. Avoids the non-ASCII ellipsis, which would
 /// more than double the cost.
-fn sms(outgoing: &Outgoing) -> String {
-    let words = &outgoing.message;
-    let text = fitted(&words.headline, SMS_TEXT_CHARS, |_| None).replace('…', "...");
-    let link = words.actions.first().map(|link| link.url.clone()).or_else(|| page(words));
+fn sms_text(outgoing: &OutgoingMessage) -> String {
+    let message = &outgoing.message;
+    let text = escape_and_truncate(&message.headline, MAX_SMS_TEXT_CHARS, |_| None).replace('…', "...");
+    let link = message.actions.first().map(|link| link.url.clone()).or_else(|| page_url(message));
     [Some(text), link].into_iter().flatten().collect::<Vec<_>>().join(" ")
 }
 
 /// Builds the TwiML for a call that reads the notification twice.
-fn speech(outgoing: &Outgoing) -> String {
-    let text = fitted(&outgoing.message.lead, 2 * SMS_TEXT_CHARS, |c| match c {
+fn call_twiml(outgoing: &OutgoingMessage) -> String {
+    let text = escape_and_truncate(&outgoing.message.lead, 2 * MAX_SMS_TEXT_CHARS, |c| match c {
         '&' => Some("&amp;"),
         '<' => Some("&lt;"),
         '>' => Some("&gt;"),
@@ -203,23 +203,23 @@ fn speech(outgoing: &Outgoing) -> String {
     )
 }
 
-fn is_number(text: &str) -> bool {
+fn is_phone_number(text: &str) -> bool {
     let digits = text.strip_prefix('+').unwrap_or_default();
     (5..=15).contains(&digits.len()) && digits.bytes().all(|b| b.is_ascii_digit())
 }
 
 /// Strips spaces and punctuation from a phone number. Text that isn't a phone number is returned
 /// unchanged.
-fn dialled(text: String) -> String {
-    let bare = text.replace("(0)", "").replace([' ', '-', '(', ')', '.', '/'], "");
-    let bare = bare.strip_prefix("00").map_or_else(|| bare.clone(), |rest| format!("+{rest}"));
-    if is_number(&bare) { bare } else { text }
+fn normalise_phone_number(text: String) -> String {
+    let stripped = text.replace("(0)", "").replace([' ', '-', '(', ')', '.', '/'], "");
+    let number = stripped.strip_prefix("00").map_or_else(|| stripped.clone(), |rest| format!("+{rest}"));
+    if is_phone_number(&number) { number } else { text }
 }
 
-fn numbers<'de, D: Deserializer<'de>>(deserializer: D) -> Result<Vec<String>, D::Error> {
-    Ok(list(deserializer)?.into_iter().map(dialled).collect())
+fn deserialize_numbers<'de, D: Deserializer<'de>>(deserializer: D) -> Result<Vec<String>, D::Error> {
+    Ok(string_or_list(deserializer)?.into_iter().map(normalise_phone_number).collect())
 }
 
-fn sender<'de, D: Deserializer<'de>>(deserializer: D) -> Result<String, D::Error> {
-    super::key(deserializer).map(dialled)
+fn deserialize_sender<'de, D: Deserializer<'de>>(deserializer: D) -> Result<String, D::Error> {
+    super::string_or_number(deserializer).map(normalise_phone_number)
 }

@@ -7,10 +7,10 @@
 //! and `data.truncated` is `true`.
 
 use super::webhook_body::WebhookBody;
-use super::{Channel, FieldForm, KindInfo, SecretText};
-use crate::notification::limits::WEBHOOK_BODY_BYTES;
-use crate::notification::{Content, HttpRequest, Outgoing, Payload};
-use crate::secrets::Form;
+use super::{Channel, ConfigFieldType, KindInfo, SecretText};
+use crate::notification::limits::MAX_WEBHOOK_BODY_BYTES;
+use crate::notification::{Content, HttpRequest, OutgoingMessage, Payload};
+use crate::secrets::FieldFormat;
 use crate::time::Timestamp;
 use crate::time_text::rfc3339;
 use hyperverge_protocol::egress::{self, EgressViolation, EgressPolicy};
@@ -32,39 +32,39 @@ pub struct WebhookConfig {
 impl WebhookConfig {
     pub(super) const INFO: KindInfo = KindInfo {
         example: r#"{"url": "https://…"}"#,
-        fields: &[("url", FieldForm::Url)],
+        fields: &[("url", ConfigFieldType::Url)],
         is_signed: true,
-        is_read: false,
-        ..KindInfo::PLAIN
+        is_human_facing: false,
+        ..KindInfo::DEFAULT
     };
 }
 
 impl Channel for WebhookConfig {
-    fn check(&self) -> Vec<FieldProblem> {
-        check_url(&self.url)
+    fn validate(&self) -> Vec<FieldProblem> {
+        validate_url(&self.url)
     }
 
     fn secrets(&mut self) -> Vec<SecretText<'_>> {
-        vec![SecretText { field: "config.url".into(), form: Form::Hook, text: &mut self.url }]
+        vec![SecretText { field: "config.url".into(), form: FieldFormat::WebhookUrl, text: &mut self.url }]
     }
 
     fn destination(&self) -> Option<&str> {
         Some(&self.url)
     }
 
-    fn payload(&self, outgoing: &Outgoing) -> Payload {
+    fn payload(&self, outgoing: &OutgoingMessage) -> Payload {
         Payload::Http(HttpRequest {
             method: "POST",
             url: self.url.clone(),
-            content_type: HttpRequest::JSON,
-            body: body(outgoing),
+            content_type: HttpRequest::JSON_CONTENT_TYPE,
+            body: build_body(outgoing),
             headers: Vec::new(),
         })
     }
 }
 
 /// Validates a URL to which notifications will be posted.
-pub(crate) fn check_url(url: &str) -> Vec<FieldProblem> {
+pub(crate) fn validate_url(url: &str) -> Vec<FieldProblem> {
     if url.len() > MAX_TARGET_BYTES {
         return vec![FieldProblem::new(
             "config.url",
@@ -74,42 +74,42 @@ pub(crate) fn check_url(url: &str) -> Vec<FieldProblem> {
 
     // Private addresses are checked when sending, because the operator may allow them. Cloud
     // metadata services are never allowed, so reject them now.
-    let rule = match egress::parse_url(url).map(|url| EgressPolicy::default().check_url_host(&url))
+    let message = match egress::parse_url(url).map(|url| EgressPolicy::default().check_url_host(&url))
     {
-        Err(rule) => rule.to_string(),
+        Err(error) => error.to_string(),
         Ok(Err(EgressViolation::Metadata(_) | EgressViolation::MetadataName(_))) => {
             "must not be a cloud metadata service".to_owned()
         }
         Ok(_) => return Vec::new(),
     };
-    vec![FieldProblem::new("config.url", rule)]
+    vec![FieldProblem::new("config.url", message)]
 }
 
-fn body(outgoing: &Outgoing) -> String {
+fn build_body(outgoing: &OutgoingMessage) -> String {
     match &outgoing.content {
-        Content::Test { at } => test(outgoing, *at).to_string(),
-        Content::Notice(notice, circumstances) => {
-            let text = |with_words| {
-                let body = WebhookBody::new(outgoing, notice, circumstances, with_words);
+        Content::Test { at } => test_event(outgoing, *at).to_string(),
+        Content::Notice(notice, context) => {
+            let serialise = |include_messages| {
+                let body = WebhookBody::new(outgoing, notice, context, include_messages);
                 serde_json::to_string(&body).unwrap_or_default()
             };
-            let full = text(true);
-            if full.len() < WEBHOOK_BODY_BYTES { full } else { text(false) }
+            let full = serialise(true);
+            if full.len() < MAX_WEBHOOK_BODY_BYTES { full } else { serialise(false) }
         }
     }
 }
 
 /// Returns the `data` field of a notification's webhook body.
-pub(in crate::notification) fn webhook_data(outgoing: &Outgoing) -> Value {
+pub(in crate::notification) fn webhook_data(outgoing: &OutgoingMessage) -> Value {
     match &outgoing.content {
-        Content::Test { at } => test(outgoing, *at)["data"].take(),
-        Content::Notice(notice, circumstances) => {
-            json!(WebhookBody::new(outgoing, notice, circumstances, true).data)
+        Content::Test { at } => test_event(outgoing, *at)["data"].take(),
+        Content::Notice(notice, context) => {
+            json!(WebhookBody::new(outgoing, notice, context, true).data)
         }
     }
 }
 
-fn test(outgoing: &Outgoing, at: Timestamp) -> Value {
+fn test_event(outgoing: &OutgoingMessage, at: Timestamp) -> Value {
     json!({
         "type": "channel.test",
         "timestamp": rfc3339(at),
@@ -122,15 +122,15 @@ mod tests {
     use crate::notification::{ChannelConfig, ChannelKind};
     use serde_json::json;
 
-    fn fields(kind: ChannelKind, config: serde_json::Value) -> Vec<String> {
-        let problems = ChannelConfig::read(kind, config).expect_err("refused");
+    fn invalid_fields(kind: ChannelKind, config: serde_json::Value) -> Vec<String> {
+        let problems = ChannelConfig::parse(kind, config).expect_err("refused");
         problems.into_iter().map(|problem| problem.field).collect()
     }
 
     #[test]
-    fn a_webhook_needs_a_url_that_may_be_posted_to() {
+    fn rejects_invalid_or_forbidden_webhook_urls() {
         let config =
-            ChannelConfig::read(ChannelKind::Webhook, json!({"url": "https://example.com/x"}));
+            ChannelConfig::parse(ChannelKind::Webhook, json!({"url": "https://example.com/x"}));
         assert_eq!(config.map(|config| config.recipients()), Ok(vec![String::new()]));
         for url in [
             "",
@@ -142,14 +142,14 @@ mod tests {
             "https://[fd00:ec2::254]/",
         ] {
             assert_eq!(
-                fields(ChannelKind::Webhook, json!({ "url": url })),
+                invalid_fields(ChannelKind::Webhook, json!({ "url": url })),
                 ["config.url"],
                 "{url}"
             );
         }
-        assert_eq!(fields(ChannelKind::Webhook, json!({"to": ["a@b"]})), ["config"]);
+        assert_eq!(invalid_fields(ChannelKind::Webhook, json!({"to": ["a@b"]})), ["config"]);
         assert_eq!(
-            fields(ChannelKind::Webhook, json!({"url": "https://a/", "secret": "x"})),
+            invalid_fields(ChannelKind::Webhook, json!({"url": "https://a/", "secret": "x"})),
             ["config"]
         );
     }

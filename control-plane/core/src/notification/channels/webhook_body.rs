@@ -3,8 +3,8 @@
 
 use crate::ids::IncidentId;
 use crate::notification::{
-    Circumstances, Notice, NoticeAffected, NoticeFollowUp, NoticeGroup, NoticeKind, NoticeRegion,
-    NoticeSubject, Outgoing, Standing, in_words,
+    DeliveryContext, Notice, NoticeAffectedMonitors, NoticeFollowUp, NoticeGroup, NoticeKind, NoticeRegion,
+    NoticeSubject, OutgoingMessage, CurrentIncidentState, explain_reason,
 };
 use crate::time_text::rfc3339;
 use serde::Serialize;
@@ -16,11 +16,11 @@ use std::collections::BTreeMap;
 pub(super) struct WebhookBody<'a> {
     r#type: String,
     timestamp: String,
-    pub(super) data: Data<'a>,
+    pub(super) data: WebhookData<'a>,
 }
 
 #[derive(Serialize)]
-pub(super) struct Data<'a> {
+pub(super) struct WebhookData<'a> {
     incident_id: IncidentId,
     event_number: i64,
     state: &'static str,
@@ -36,16 +36,16 @@ pub(super) struct Data<'a> {
     severity: &'a str,
     cause: &'a Option<String>,
     cause_text: Option<&'a str>,
-    regions: Vec<Region<'a>>,
+    regions: Vec<RegionData<'a>>,
     started_at: String,
     opened_at: String,
     resolved_at: Option<String>,
     recovered_at: Option<String>,
-    end: Option<End<'a>>,
+    end: Option<EndData<'a>>,
     runbook: &'a Option<String>,
     output: &'a Option<String>,
     follow_up: &'a Option<NoticeFollowUp>,
-    affected: &'a Option<NoticeAffected>,
+    affected: &'a Option<NoticeAffectedMonitors>,
     opening_included: bool,
     incident_url: &'a str,
     acknowledge_url: Option<&'a str>,
@@ -55,24 +55,24 @@ pub(super) struct Data<'a> {
     replayed: bool,
     truncated: bool,
     #[serde(flatten)]
-    late: Option<Late>,
+    late: Option<LateDelivery>,
 }
 
 #[derive(Serialize)]
-struct End<'a> {
+struct EndData<'a> {
     kind: &'a str,
     reason: &'a Option<String>,
 }
 
 /// Additional fields that are only included in late notifications.
 #[derive(Serialize)]
-struct Late {
+struct LateDelivery {
     late_by_seconds: i64,
     incident_now: Option<Value>,
 }
 
 #[derive(Serialize)]
-struct Region<'a> {
+struct RegionData<'a> {
     region: &'a str,
     state: &'a str,
     since: Option<String>,
@@ -82,24 +82,24 @@ struct Region<'a> {
 
 impl<'a> WebhookBody<'a> {
     pub(super) fn new(
-        outgoing: &'a Outgoing,
+        outgoing: &'a OutgoingMessage,
         notice: &'a Notice,
-        circumstances: &Circumstances,
-        with_words: bool,
+        context: &DeliveryContext,
+        include_messages: bool,
     ) -> Self {
-        let action = |label| {
+        let action_url = |label| {
             let link = outgoing.message.actions.iter().find(|link| link.label == label);
             link.map(|link| link.url.as_str())
         };
-        let region = |one: &'a NoticeRegion| Region {
-            region: &one.region,
-            state: &one.state,
-            since: one.since_ms.map(rfc3339),
-            reason: &one.reason,
-            message: one.message.as_deref().filter(|_| with_words),
+        let region_data = |region: &'a NoticeRegion| RegionData {
+            region: &region.region,
+            state: &region.state,
+            since: region.since.map(rfc3339),
+            reason: &region.reason,
+            message: region.message.as_deref().filter(|_| include_messages),
         };
 
-        let data = Data {
+        let data = WebhookData {
             incident_id: notice.incident_id,
             event_number: notice.event_number,
             state: if notice.kind == NoticeKind::Resolved { "resolved" } else { "open" },
@@ -113,43 +113,43 @@ impl<'a> WebhookBody<'a> {
             scope: &notice.scope,
             severity: &notice.severity,
             cause: &notice.cause,
-            cause_text: notice.cause.as_deref().map(in_words),
-            regions: notice.regions.iter().map(region).collect(),
-            started_at: rfc3339(notice.started_at_ms),
-            opened_at: rfc3339(notice.opened_at_ms),
-            resolved_at: notice.resolved_at_ms.map(rfc3339),
-            recovered_at: notice.recovered_at_ms.or(notice.resolved_at_ms).map(rfc3339),
-            end: notice.ending().map(|end| End { kind: &end.kind, reason: &end.reason }),
+            cause_text: notice.cause.as_deref().map(explain_reason),
+            regions: notice.regions.iter().map(region_data).collect(),
+            started_at: rfc3339(notice.started_at),
+            opened_at: rfc3339(notice.opened_at),
+            resolved_at: notice.resolved_at.map(rfc3339),
+            recovered_at: notice.recovered_at.or(notice.resolved_at).map(rfc3339),
+            end: notice.ending().map(|end| EndData { kind: &end.kind, reason: &end.reason }),
             runbook: &notice.runbook,
             output: &notice.output,
             follow_up: &notice.follow_up,
             affected: &notice.affected,
             opening_included: notice.opening_included,
             incident_url: &notice.incident_url,
-            acknowledge_url: action("Acknowledge"),
-            silence_url: action("Silence"),
+            acknowledge_url: action_url("Acknowledge"),
+            silence_url: action_url("Silence"),
             group: &notice.group,
             channel: &outgoing.channel_name,
-            replayed: circumstances.replayed,
-            truncated: !with_words,
-            late: circumstances.late_by().map(|delay| Late {
+            replayed: context.replayed,
+            truncated: !include_messages,
+            late: context.late_by().map(|delay| LateDelivery {
                 late_by_seconds: delay.as_secs(),
-                incident_now: circumstances.standing.as_ref().map(status_json),
+                incident_now: context.incident_state.as_ref().map(status_json),
             }),
         };
 
         Self {
             r#type: format!("incident.{}", notice.kind),
-            timestamp: rfc3339(circumstances.made_at),
+            timestamp: rfc3339(context.created_at),
             data,
         }
     }
 }
 
-fn status_json(status: &Standing) -> Value {
+fn status_json(status: &CurrentIncidentState) -> Value {
     json!({
         "state": status.state,
         "verdict": status.verdict,
-        "resolved_at": status.resolved_at_ms.map(rfc3339),
+        "resolved_at": status.resolved_at.map(rfc3339),
     })
 }

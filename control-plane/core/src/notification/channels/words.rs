@@ -1,6 +1,6 @@
 //! Text formatting shared by all human-facing channels.
 
-use super::super::{Content, Message, NoticeKind, Outgoing};
+use super::super::{Content, Message, NoticeKind, OutgoingMessage};
 use crate::time::Timestamp;
 use hyperverge_protocol::egress::parse_url;
 
@@ -11,7 +11,7 @@ pub enum Urgency {
     Warning,
     Info,
     /// The incident has been resolved.
-    Good,
+    Resolved,
 }
 
 impl Urgency {
@@ -21,18 +21,18 @@ impl Urgency {
             Self::Critical => 0x00d0_021b,
             Self::Warning => 0x00f5_a623,
             Self::Info => 0x0034_98db,
-            Self::Good => 0x002e_cc71,
+            Self::Resolved => 0x002e_cc71,
         }
     }
 }
 
 /// Returns the urgency of a message. A digest takes the urgency of its most severe open incident.
-pub(super) fn urgency(outgoing: &Outgoing) -> Urgency {
+pub(super) fn urgency(outgoing: &OutgoingMessage) -> Urgency {
     let Content::Notice(notice, _) = &outgoing.content else { return Urgency::Info };
-    let own = (notice.kind != NoticeKind::Resolved).then_some(&notice.severity);
-    let collected = notice.collected.as_ref().and_then(|it| it.severity.as_ref());
-    match collected.or(own).map(String::as_str) {
-        None => Urgency::Good,
+    let incident_severity = (notice.kind != NoticeKind::Resolved).then_some(&notice.severity);
+    let digest_severity = notice.digest.as_ref().and_then(|digest| digest.severity.as_ref());
+    match digest_severity.or(incident_severity).map(String::as_str) {
+        None => Urgency::Resolved,
         Some("critical") => Urgency::Critical,
         Some("warning") => Urgency::Warning,
         Some(_) => Urgency::Info,
@@ -41,37 +41,37 @@ pub(super) fn urgency(outgoing: &Outgoing) -> Urgency {
 
 /// Returns when the incident was resolved, even if that was after this message was created. This
 /// stops a late message from opening an alert for a resolved incident.
-pub(super) fn ended_at(outgoing: &Outgoing) -> Option<Timestamp> {
-    let Content::Notice(notice, circumstances) = &outgoing.content else { return None };
+pub(super) fn alert_resolved_at(outgoing: &OutgoingMessage) -> Option<Timestamp> {
+    let Content::Notice(notice, context) = &outgoing.content else { return None };
     match notice.kind {
-        NoticeKind::Resolved => notice.resolved_at_ms.or(Some(circumstances.made_at)),
-        _ => circumstances.standing.as_ref()?.resolved_at_ms,
+        NoticeKind::Resolved => notice.resolved_at.or(Some(context.created_at)),
+        _ => context.incident_state.as_ref()?.resolved_at,
     }
 }
 
 /// Returns the urgency to use for colours and icons. An incident that closed without recovering
 /// isn't shown in green.
-pub fn look(outgoing: &Outgoing) -> Urgency {
+pub fn display_urgency(outgoing: &OutgoingMessage) -> Urgency {
     let is_unrecovered = matches!(&outgoing.content,
         Content::Notice(notice, _) if notice.ending().is_some_and(|end| !end.is_recovery()));
     match urgency(outgoing) {
-        Urgency::Good if is_unrecovered => Urgency::Info,
+        Urgency::Resolved if is_unrecovered => Urgency::Info,
         urgency => urgency,
     }
 }
 
 /// Formats the message's lead, notes and facts, one per line.
-pub(in crate::notification) fn summary(words: &Message) -> String {
-    let mut lines = vec![words.lead.clone()];
-    lines.extend(words.notes.iter().cloned());
-    lines.extend(words.facts.iter().map(|fact| format!("{}: {}", fact.label, fact.text)));
+pub(in crate::notification) fn format_summary(message: &Message) -> String {
+    let mut lines = vec![message.lead.clone()];
+    lines.extend(message.notes.iter().cloned());
+    lines.extend(message.facts.iter().map(|fact| format!("{}: {}", fact.label, fact.text)));
     lines.join("\n")
 }
 
 /// Formats the affected members and the region states as bulleted lists.
-pub(in crate::notification) fn lists(words: &Message) -> String {
+pub(in crate::notification) fn format_lists(message: &Message) -> String {
     let mut lines = Vec::new();
-    for (title, items) in [("Affected:", &words.members), ("Regions:", &words.regions)] {
+    for (title, items) in [("Affected:", &message.members), ("Regions:", &message.regions)] {
         if !items.is_empty() {
             lines.push(title.to_owned());
             lines.extend(items.iter().map(|item| format!("• {item}")));
@@ -81,18 +81,18 @@ pub(in crate::notification) fn lists(words: &Message) -> String {
 }
 
 /// Formats everything except the headline as plain text.
-pub(in crate::notification) fn plain(words: &Message) -> String {
-    let parts = [summary(words), lists(words)];
+pub(in crate::notification) fn format_plain_body(message: &Message) -> String {
+    let parts = [format_summary(message), format_lists(message)];
     parts.into_iter().filter(|part| !part.is_empty()).collect::<Vec<_>>().join("\n\n")
 }
 
 /// Returns the URL of the incident's page, or `None` if the control plane has no public URL.
-pub(super) fn page(words: &Message) -> Option<String> {
-    parse_url(&words.link).ok().map(|url| url.as_str().to_owned())
+pub(super) fn page_url(message: &Message) -> Option<String> {
+    parse_url(&message.link).ok().map(|url| url.as_str().to_owned())
 }
 
 /// Returns the label for the link to [`page_url`].
-pub(super) fn page_label(outgoing: &Outgoing) -> &'static str {
+pub(super) fn page_label(outgoing: &OutgoingMessage) -> &'static str {
     match outgoing.content {
         _ if outgoing.subscription.is_some() => "Open the page",
         Content::Notice(..) => "Open the incident",
@@ -102,18 +102,18 @@ pub(super) fn page_label(outgoing: &Outgoing) -> &'static str {
 }
 
 /// Returns the message's links as `(label, URL)` pairs.
-pub fn links(outgoing: &Outgoing) -> Vec<(&'static str, String)> {
-    let words = &outgoing.message;
+pub fn message_links(outgoing: &OutgoingMessage) -> Vec<(&'static str, String)> {
+    let message = &outgoing.message;
     let mut links: Vec<(&'static str, String)> =
-        page(words).map(|page| (page_label(outgoing), page)).into_iter().collect();
+        page_url(message).map(|page| (page_label(outgoing), page)).into_iter().collect();
     let urls =
-        words.actions.iter().filter_map(|link| Some((link.label, parse_url(&link.url).ok()?)));
+        message.actions.iter().filter_map(|link| Some((link.label, parse_url(&link.url).ok()?)));
     links.extend(urls.map(|(label, url)| (label, url.to_string())));
     links
 }
 
 /// Returns a footer that introduces HyperVerge to recipients who may not know it.
-pub(super) fn sender(outgoing: &Outgoing) -> String {
+pub(super) fn footer_text(outgoing: &OutgoingMessage) -> String {
     format!(
         "Sent by HyperVerge, which checks services from several places, through its channel {}.",
         outgoing.channel_name
@@ -125,27 +125,27 @@ pub(super) fn sender(outgoing: &Outgoing) -> String {
 ///
 /// Providers rarely document how they count characters, so this uses UTF-16 code units, which is
 /// the strictest interpretation.
-pub(super) fn fitted(
+pub(super) fn escape_and_truncate(
     text: &str,
     limit: usize,
     escape: impl Fn(char) -> Option<&'static str>,
 ) -> String {
-    let (mut safe, mut length, mut cut) = (String::with_capacity(text.len()), 0, 0);
+    let (mut output, mut length, mut truncate_at) = (String::with_capacity(text.len()), 0, 0);
     let mut buffer = [0; 4];
     for c in text.chars() {
         let part = escape(c).unwrap_or_else(|| &*c.encode_utf8(&mut buffer));
         length += part.encode_utf16().count();
         if length > limit {
-            safe.truncate(cut);
-            safe.push('…');
+            output.truncate(truncate_at);
+            output.push('…');
             break;
         }
-        safe.push_str(part);
+        output.push_str(part);
         if length < limit {
-            cut = safe.len();
+            truncate_at = output.len();
         }
     }
-    safe
+    output
 }
 
 /// Escapes Markdown, mentions and links.

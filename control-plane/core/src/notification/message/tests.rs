@@ -3,7 +3,7 @@
 use super::*;
 use crate::ids::{GroupId, IncidentId};
 use crate::notification::NoticeSubject;
-use crate::recovery::{End, EndFacts, Ending};
+use crate::recovery::{ResolutionOutcome, StoredResolution, ClosureReason};
 use crate::time::units::{ms, ts};
 use proptest::prelude::*;
 use uuid::Uuid;
@@ -12,7 +12,7 @@ fn region(name: &str, state: &str, reason: Option<&str>) -> NoticeRegion {
     NoticeRegion {
         region: name.into(),
         state: state.into(),
-        since_ms: Some(ts(0)),
+        since: Some(ts(0)),
         reason: reason.map(str::to_owned),
         message: None,
         failure: None,
@@ -40,20 +40,20 @@ fn notice(kind: NoticeKind) -> Notice {
             region("us-east", "up", None),
             region("ap-south", "down", Some("tls_expired")),
         ],
-        started_at_ms: ts(1_767_323_045_000),
-        opened_at_ms: ts(1_767_323_050_000),
-        resolved_at_ms: (kind == NoticeKind::Resolved).then_some(ts(1_767_323_770_000)),
-        recovered_at_ms: None,
+        started_at: ts(1_767_323_045_000),
+        opened_at: ts(1_767_323_050_000),
+        resolved_at: (kind == NoticeKind::Resolved).then_some(ts(1_767_323_770_000)),
+        recovered_at: None,
         end: None,
         title: None,
         runbook: None,
         labels: [].into(),
         affected: None,
-        collected: None,
+        digest: None,
         output: None,
         follow_up: None,
         is_partial: false,
-        is_raised: false,
+        severity_increased: false,
         is_low_priority: false,
         opening_included: false,
         incident_url: "https://hv.example.com/incidents/1".into(),
@@ -62,25 +62,25 @@ fn notice(kind: NoticeKind) -> Notice {
 }
 
 #[test]
-fn outage_has_no_advice_about_an_agent() {
+fn confirmed_outage_omits_agent_advice() {
     let mut notice = notice(NoticeKind::Opened);
     notice.regions[1] = region("us-east", "unknown", Some("pending"));
-    let has_advice = |notice: &Notice| facts(notice, None).iter().any(|it| it.label == "To do");
+    let has_advice = |notice: &Notice| build_facts(notice, None).iter().any(|fact| fact.label == "To do");
     assert!(!has_advice(&notice));
     notice.scope = "local".into();
     assert!(has_advice(&notice), "the region without data keeps it from its quorum");
 }
 
 #[test]
-fn title_leads_and_name_stays() {
+fn headline_uses_title_and_body_keeps_name() {
     let notice = Notice { title: Some("Shop (EU)".into()), ..notice(NoticeKind::Opened) };
-    let message = compose(&notice, None, &in_time(&notice));
+    let message = compose(&notice, None, &on_time_context(&notice));
     assert!(message.headline.starts_with("[DOWN] Shop (EU): "), "{}", message.headline);
     assert!(message.facts[0].text.starts_with("Shop (EU) (checkout-api), "));
 }
 
 #[test]
-fn group_makes_one_message() {
+fn group_is_composed_as_single_message() {
     let group = NoticeGroup {
         id: GroupId::nil(),
         cause: "host edge.example.com".into(),
@@ -88,36 +88,36 @@ fn group_makes_one_message() {
         summary: "42 monitors on the host edge.example.com are down".into(),
         members: vec!["checkout-api".into(), "search".into()],
         count: 42,
-        news: Vec::new(),
-        news_count: 0,
+        new_members: Vec::new(),
+        new_member_count: 0,
         failing_count: None,
         stopped_count: 0,
         unrecovered: None,
         details: Vec::new(),
-        started_at_ms: None,
-        resolved_at_ms: None,
+        started_at: None,
+        resolved_at: None,
     };
-    let composed = |kind| {
+    let message_for = |kind| {
         let notice = Notice { group: Some(group.clone()), ..notice(kind) };
-        compose(&notice, None, &in_time(&notice))
+        compose(&notice, None, &on_time_context(&notice))
     };
 
-    let opened = composed(NoticeKind::Opened);
+    let opened = message_for(NoticeKind::Opened);
     assert_eq!(opened.headline, "[DOWN] 42 monitors on the host edge.example.com");
     assert_eq!(opened.lead, group.summary);
     assert_eq!(opened.members, ["checkout-api", "search", "and 40 more"]);
 
-    let widened = composed(NoticeKind::Widened);
+    let widened = message_for(NoticeKind::Widened);
     assert_eq!(widened.headline, opened.headline, "mail programs keep them together");
     assert_eq!(widened.lead, "checkout-api is down in 2 of 3 regions");
 
-    let resolved = composed(NoticeKind::Resolved);
+    let resolved = message_for(NoticeKind::Resolved);
     assert_eq!(resolved.headline, "[RESOLVED] 42 monitors on the host edge.example.com");
 }
 
 #[test]
-fn a_group_lasts_from_its_first_member_to_its_last_and_names_who_is_new() {
-    let began = 1_767_323_045_000;
+fn group_message_spans_all_members_and_lists_additions() {
+    let started_at = 1_767_323_045_000;
     let group = NoticeGroup {
         id: GroupId::nil(),
         cause: "host edge.example.com".into(),
@@ -125,24 +125,24 @@ fn a_group_lasts_from_its_first_member_to_its_last_and_names_who_is_new() {
         summary: "2 monitors on the host edge.example.com are down".into(),
         members: vec!["checkout-api".into(), "search".into()],
         count: 2,
-        news: vec!["search".into()],
-        news_count: 1,
+        new_members: vec!["search".into()],
+        new_member_count: 1,
         failing_count: None,
         stopped_count: 0,
         unrecovered: None,
         details: Vec::new(),
-        started_at_ms: Some(ts(began - 60_000)),
-        resolved_at_ms: Some(ts(began + 900_000)),
+        started_at: Some(ts(started_at - 60_000)),
+        resolved_at: Some(ts(started_at + 900_000)),
     };
-    let composed = |kind, lead_is_over| {
-        let own = notice(kind);
-        let resolved_at_ms = if lead_is_over { Some(began + 120_000) } else { None };
+    let message_for = |kind, lead_is_resolved| {
+        let base = notice(kind);
+        let resolved_at_ms = if lead_is_resolved { Some(started_at + 120_000) } else { None };
         let notice =
-            Notice { group: Some(group.clone()), resolved_at_ms: resolved_at_ms.map(ts), ..own };
-        compose(&notice, None, &in_time(&notice))
+            Notice { group: Some(group.clone()), resolved_at: resolved_at_ms.map(ts), ..base };
+        compose(&notice, None, &on_time_context(&notice))
     };
 
-    let resolved = composed(NoticeKind::Resolved, true);
+    let resolved = message_for(NoticeKind::Resolved, true);
     let lead = "2 monitors on the host edge.example.com: all of it is over after 16m";
     assert_eq!(resolved.lead, lead);
     let fact = |message: &Message, label| {
@@ -150,25 +150,25 @@ fn a_group_lasts_from_its_first_member_to_its_last_and_names_who_is_new() {
         facts.find(|fact| fact.label == label).map(|fact| fact.text.clone())
     };
     let span = ["Since", "Until", "Lasted"].map(|label| fact(&resolved, label));
-    let wanted = ["2026-01-02 03:03:05 UTC", "2026-01-02 03:19:05 UTC", "16m"];
-    assert_eq!(span, wanted.map(|text| Some(text.to_owned())));
+    let expected = ["2026-01-02 03:03:05 UTC", "2026-01-02 03:19:05 UTC", "16m"];
+    assert_eq!(span, expected.map(|text| Some(text.to_owned())));
 
-    let widened = composed(NoticeKind::Widened, true);
+    let widened = message_for(NoticeKind::Widened, true);
     let lead = "search is down too. 2 monitors on the host edge.example.com are down";
     assert_eq!(widened.lead, lead);
     let end = (fact(&widened, "Until"), fact(&widened, "Lasted"));
     assert_eq!(end, (None, None), "it is not over");
 }
 
-fn in_time(notice: &Notice) -> Circumstances {
-    let now = notice.opened_at_ms;
-    Circumstances { made_at: now, now, replayed: false, standing: None }
+fn on_time_context(notice: &Notice) -> DeliveryContext {
+    let now = notice.opened_at;
+    DeliveryContext { created_at: now, now, replayed: false, incident_state: None }
 }
 
 #[test]
-fn the_headline_says_what_and_where() {
+fn headline_includes_cause_and_region_count() {
     let opening = notice(NoticeKind::Opened);
-    let headline = |notice: &Notice| compose(notice, Some(&opening), &in_time(notice)).headline;
+    let headline = |notice: &Notice| compose(notice, Some(&opening), &on_time_context(notice)).headline;
     let topic = "checkout-api: connection refused, 2 of 3 regions";
     assert_eq!(headline(&opening), format!("[DOWN] {topic}"));
 
@@ -177,39 +177,39 @@ fn the_headline_says_what_and_where() {
     assert_eq!(headline(&widened), "[DOWN] checkout-api: connection refused, 3 of 3 regions");
     assert_eq!(headline(&notice(NoticeKind::Resolved)), format!("[RESOLVED] {topic}"));
 
-    let end = Some(EndFacts::from(End::Unrecovered(Ending::Disabled)).into());
+    let end = Some(StoredResolution::from(ResolutionOutcome::Unrecovered(ClosureReason::Disabled)).into());
     let paused = Notice { end, ..notice(NoticeKind::Resolved) };
     assert_eq!(headline(&paused), format!("[RESOLVED] no longer watched: {topic}"));
 
-    let mut seen = notice(NoticeKind::Opened);
-    seen.cause = Some("status".into());
-    seen.regions[0].reason = Some("status".into());
-    seen.regions[0].message = Some("answered 500, expected 200-299".into());
-    assert_eq!(headline(&seen), "[DOWN] checkout-api: answers 500, 2 of 3 regions");
+    let mut status_failure = notice(NoticeKind::Opened);
+    status_failure.cause = Some("status".into());
+    status_failure.regions[0].reason = Some("status".into());
+    status_failure.regions[0].message = Some("answered 500, expected 200-299".into());
+    assert_eq!(headline(&status_failure), "[DOWN] checkout-api: answers 500, 2 of 3 regions");
 }
 
 #[test]
-fn an_outage_lasts_until_the_target_was_up_again() {
-    let began = notice(NoticeKind::Resolved).started_at_ms;
+fn outage_duration_excludes_settling_period() {
+    let started_at = notice(NoticeKind::Resolved).started_at;
     let settled = Notice {
-        recovered_at_ms: Some(began + ms(99_000)),
+        recovered_at: Some(started_at + ms(99_000)),
         end: None,
-        resolved_at_ms: Some(began + ms(710_000)),
+        resolved_at: Some(started_at + ms(710_000)),
         ..notice(NoticeKind::Resolved)
     };
-    let message = compose(&settled, None, &in_time(&settled));
+    let message = compose(&settled, None, &on_time_context(&settled));
     let fact = |label| {
         message.facts.iter().find(|fact| fact.label == label).map(|fact| fact.text.as_str())
     };
     assert_eq!(fact("Lasted"), Some("1m 39s"));
-    let wanted = "2026-01-02 03:15:55 UTC, after it had stayed up for 10m 11s";
-    assert_eq!(fact("Settled"), Some(wanted));
+    let expected = "2026-01-02 03:15:55 UTC, after it had stayed up for 10m 11s";
+    assert_eq!(fact("Settled"), Some(expected));
 }
 
 #[test]
-fn the_facts_answer_what_since_where_why() {
+fn message_lists_target_start_regions_and_cause() {
     let opened = notice(NoticeKind::Opened);
-    let message = compose(&opened, None, &in_time(&opened));
+    let message = compose(&opened, None, &on_time_context(&opened));
     let fact = |label| {
         message.facts.iter().find(|fact| fact.label == label).map(|fact| fact.text.as_str())
     };
@@ -223,16 +223,16 @@ fn the_facts_answer_what_since_where_why() {
 }
 
 #[test]
-fn a_late_message_says_so_and_how_the_incident_stands_now() {
+fn late_message_notes_delay_and_current_state() {
     let opened = notice(NoticeKind::Opened);
-    let late = Circumstances {
-        now: opened.opened_at_ms + ms(3_600_000),
-        standing: Some(Standing {
+    let late = DeliveryContext {
+        now: opened.opened_at + ms(3_600_000),
+        incident_state: Some(CurrentIncidentState {
             state: "resolved".into(),
             verdict: "up".into(),
-            resolved_at_ms: Some(ts(1_767_323_770_000)),
+            resolved_at: Some(ts(1_767_323_770_000)),
         }),
-        ..in_time(&opened)
+        ..on_time_context(&opened)
     };
     assert_eq!(
         compose(&opened, None, &late).notes,
@@ -242,19 +242,19 @@ fn a_late_message_says_so_and_how_the_incident_stands_now() {
         ]
     );
 
-    let replayed = Circumstances { replayed: true, ..in_time(&opened) };
+    let replayed = DeliveryContext { replayed: true, ..on_time_context(&opened) };
     assert_eq!(replayed.late_by(), Some(ms(0)), "a replay always says so");
 }
 
 proptest! {
     #[test]
-    fn no_text_from_outside_breaks_a_line(text in "\\PC*|(?s).{0,600}") {
+    fn untrusted_text_cannot_inject_line_breaks(text in "\\PC*|(?s).{0,600}") {
         let mut hostile = notice(NoticeKind::Opened);
         hostile.subject.name = text.clone();
         hostile.summary = text.clone();
         hostile.target = Some(text.clone());
         hostile.regions[0].message = Some(text);
-        let message = compose(&hostile, None, &in_time(&hostile));
+        let message = compose(&hostile, None, &on_time_context(&hostile));
         let lines = [message.headline, message.lead].into_iter()
             .chain(message.facts.into_iter().map(|fact| fact.text))
             .chain(message.regions);

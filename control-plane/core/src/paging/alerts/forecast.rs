@@ -4,7 +4,7 @@
 //! Rather than duplicating any rules, this runs [`reconcile_alerts`] at each time that the previous
 //! run schedules. It therefore follows route hours and silences exactly as real notifications do.
 
-use super::{AlertChanges, AlertKey, AlertMessage, AlertSnapshot, Outbox, compare};
+use super::{AlertChanges, AlertKey, AlertMessage, AlertSnapshot, Outbox, reconcile_alerts};
 use crate::ids::{ChannelId, IncidentId};
 use crate::incident::{Incident, IncidentState};
 use crate::notification::suppression::ActiveSuppression;
@@ -13,9 +13,9 @@ use crate::time::{TimeDelta, Timestamp};
 use std::collections::{BTreeMap, BTreeSet};
 
 /// How far ahead a forecast looks. This exceeds the longest escalation delay and reminder interval.
-pub const FORECAST_MS: TimeDelta = TimeDelta::from_days(8);
+pub const FORECAST_HORIZON: TimeDelta = TimeDelta::from_days(8);
 /// Maximum number of reconciliations to simulate when searching for one follow-up.
-const COMPARISONS: usize = 32;
+const MAX_ITERATIONS: usize = 32;
 
 /// The acknowledgement status and upcoming notifications of an incident and any group that it
 /// leads.
@@ -48,29 +48,29 @@ pub fn forecast(
     incident_id: IncidentId,
     now: Timestamp,
 ) -> Forecast {
-    (snapshot.is_frozen, snapshot.returned_at) = (true, None);
+    (snapshot.is_frozen, snapshot.resumed_at) = (true, None);
     snapshot.outbox.values_mut().for_each(|outbox| outbox.is_pending = false);
 
-    let is_concerned = |it: &&Incident| {
-        it.resolved_at.is_none() && [it.id, snapshot.lead_of(it)].contains(&incident_id)
+    let is_relevant = |incident: &&Incident| {
+        incident.resolved_at.is_none() && [incident.id, snapshot.lead_id(incident)].contains(&incident_id)
     };
-    let open: Vec<&Incident> = snapshot.paging.incidents.values().filter(is_concerned).collect();
-    let unacknowledged = open.iter().filter(|it| it.state == IncidentState::Open);
-    let ids: BTreeSet<IncidentId> = unacknowledged.map(|it| it.id).collect();
+    let open: Vec<&Incident> = snapshot.paging.incidents.values().filter(is_relevant).collect();
+    let unacknowledged = open.iter().filter(|incident| incident.state == IncidentState::Open);
+    let ids: BTreeSet<IncidentId> = unacknowledged.map(|incident| incident.id).collect();
 
     // Disable reminders when searching for an escalation, because frequent reminders could exhaust
     // the iteration limit first.
-    let mut steps = recipients.clone();
-    steps.channels.values_mut().for_each(|channel| channel.remind_every_ms = None);
+    let mut without_reminders = recipients.clone();
+    without_reminders.channels.values_mut().for_each(|channel| channel.remind_every = None);
     let has_steps = recipients.routes.iter().any(|route| !route.escalate.is_empty());
-    let has_reminders = recipients.channels.values().any(|it| it.remind_every_ms.is_some());
-    let search = |recipients, is_step| next(snapshot.clone(), recipients, (&ids, is_step), now);
+    let has_reminders = recipients.channels.values().any(|channel| channel.remind_every.is_some());
+    let search = |recipients, is_escalation| find_next_follow_up(snapshot.clone(), recipients, (&ids, is_escalation), now);
 
     Forecast {
         unacknowledged: ids.len(),
         acknowledged: open.len() - ids.len(),
-        suppression: open.iter().map(|it| snapshot.suppression(it, now)).min().flatten(),
-        escalation: (has_steps && !ids.is_empty()).then(|| search(steps, true)).flatten(),
+        suppression: open.iter().map(|incident| snapshot.active_suppression(incident, now)).min().flatten(),
+        escalation: (has_steps && !ids.is_empty()).then(|| search(without_reminders, true)).flatten(),
         reminder: (has_reminders && !ids.is_empty())
             .then(|| search(recipients.clone(), false))
             .flatten(),
@@ -79,48 +79,48 @@ pub fn forecast(
 
 /// Finds the next escalation step (if `is_escalation`) or reminder for any alert that contains an
 /// incident in `ids`.
-fn next(
+fn find_next_follow_up(
     mut snapshot: AlertSnapshot,
     mut recipients: RecipientResolver,
-    (ids, is_step): (&BTreeSet<IncidentId>, bool),
+    (ids, is_escalation): (&BTreeSet<IncidentId>, bool),
     now: Timestamp,
 ) -> Option<FollowUp> {
     let mut at = now;
-    for _ in 0..COMPARISONS {
-        recipients.at = at;
-        let changes = compare(snapshot.clone(), &recipients, "", at);
-        snapshot.take_over(&changes, at);
+    for _ in 0..MAX_ITERATIONS {
+        recipients.evaluated_at = at;
+        let changes = reconcile_alerts(snapshot.clone(), &recipients, "", at);
+        snapshot.apply_changes(&changes, at);
 
-        let rows = snapshot.held.iter().filter(|row| ids.contains(&row.incident_id));
+        let rows = snapshot.sent.iter().filter(|row| ids.contains(&row.incident_id));
         let alerts: BTreeSet<AlertKey> = rows.map(|row| row.key).collect();
-        let messages = changes.messages.iter().filter(|message| alerts.contains(&key(message)));
-        let found = messages.filter_map(|it| Some((it.channel_id, it.notice.follow_up.as_ref()?)));
-        let found: Vec<_> = found.filter(|(_, it)| it.step.is_some() == is_step).collect();
-        if let Some((_, last)) = found.iter().max_by_key(|(_, it)| it.step) {
-            let channels = found.iter().map(|(channel_id, _)| *channel_id).collect();
+        let messages = changes.messages.iter().filter(|message| alerts.contains(&alert_key(message)));
+        let follow_ups = messages.filter_map(|message| Some((message.channel_id, message.notice.follow_up.as_ref()?)));
+        let follow_ups: Vec<_> = follow_ups.filter(|(_, follow_up)| follow_up.step.is_some() == is_escalation).collect();
+        if let Some((_, last)) = follow_ups.iter().max_by_key(|(_, follow_up)| follow_up.step) {
+            let channels = follow_ups.iter().map(|(channel_id, _)| *channel_id).collect();
             return Some(FollowUp { at, channels, route: last.route.clone(), step: last.step });
         }
 
-        at = changes.due.into_values().min().filter(|due| *due <= now + FORECAST_MS)?;
+        at = changes.due.into_values().min().filter(|due| *due <= now + FORECAST_HORIZON)?;
     }
     None
 }
 
-fn key(message: &AlertMessage) -> AlertKey {
+fn alert_key(message: &AlertMessage) -> AlertKey {
     AlertKey { lead: message.notice.incident_id, channel_id: message.channel_id }
 }
 
 impl AlertSnapshot {
     /// Updates the snapshot as if `changes` had been stored and their messages delivered.
-    fn take_over(&mut self, changes: &AlertChanges, at: Timestamp) {
-        let rows = self.held.iter().chain(&changes.held);
+    fn apply_changes(&mut self, changes: &AlertChanges, at: Timestamp) {
+        let rows = self.sent.iter().chain(&changes.sent);
         let rows: BTreeMap<_, _> =
             rows.map(|row| ((row.incident_id, row.key.channel_id), *row)).collect();
-        (self.held, self.announced_since) = (rows.into_values().collect(), None);
+        (self.sent, self.announced_since) = (rows.into_values().collect(), None);
         for message in &changes.messages {
             let first_event = message.notice.event_number;
             let sent = Outbox { first_event, at, end_event: None, is_pending: false };
-            self.outbox.insert(key(message), sent);
+            self.outbox.insert(alert_key(message), sent);
         }
     }
 }

@@ -18,10 +18,10 @@ pub struct AlertKey {
 
 /// An incident's membership of an alert.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
-pub struct HeldMember {
+pub struct AlertMembership {
     pub incident_id: IncidentId,
     pub key: AlertKey,
-    pub level: Level,
+    pub level: AlertLevel,
     /// The lead incident's event number for the first message that mentioned this member, or `None`
     /// if that message is still to be created.
     pub event_number: Option<i64>,
@@ -30,7 +30,7 @@ pub struct HeldMember {
 
 /// The properties of an incident that trigger a new notification when they get worse.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize)]
-pub struct Level {
+pub struct AlertLevel {
     pub finding: Finding,
     pub severity: Severity,
     pub stage: i64,
@@ -41,46 +41,46 @@ pub struct Level {
     pub is_global: bool,
 }
 
-impl Level {
-    pub(super) fn of(incident: &Incident) -> Self {
+impl AlertLevel {
+    pub(super) fn from_incident(incident: &Incident) -> Self {
         // Use a fixed finding for subjects other than monitors. An offline region is announced
         // again to reach more channels, which must not notify the original channels twice.
         let finding = incident.monitor_id().map_or(Finding::Local, |_| incident.finding());
-        let is_total = finding == Finding::Down && incident.cause.as_deref() != Some(FAILURE_RATE);
+        let is_full_outage = finding == Finding::Down && incident.cause.as_deref() != Some(FAILURE_RATE);
         Self {
             finding,
             severity: incident.severity,
             stage: incident.details.stage,
             relapses: incident.details.relapses,
             regions: incident.regions.iter().filter(|region| region.state == "down").count(),
-            is_global: is_total && incident.scope == Scope::Global,
+            is_global: is_full_outage && incident.scope == Scope::Global,
         }
     }
 
     /// Returns `true` if the incident has worsened enough since `previous` to notify users
     /// immediately.
-    pub(super) fn is_above(self, known: Self) -> bool {
-        self.finding > known.finding || self.severity > known.severity || self.stage > known.stage
+    pub(super) fn is_worse_than(self, previous: Self) -> bool {
+        self.finding > previous.finding || self.severity > previous.severity || self.stage > previous.stage
     }
 
     /// Returns `true` if the outage became global because more regions are failing. A region that
     /// merely stopped reporting doesn't count as failing.
-    pub(super) fn has_spread(self, known: Self) -> bool {
-        self.is_global && !known.is_global && self.regions > known.regions
+    pub(super) fn has_spread(self, previous: Self) -> bool {
+        self.is_global && !previous.is_global && self.regions > previous.regions
     }
 
     /// Returns `true` if a channel that was last notified at the `previous` level needs an update.
-    pub fn exceeds(self, known: Self) -> bool {
-        self.is_above(known) || self.has_spread(known) || self.relapses > known.relapses
+    pub fn exceeds(self, previous: Self) -> bool {
+        self.is_worse_than(previous) || self.has_spread(previous) || self.relapses > previous.relapses
     }
 
     /// Returns this level with its finding, severity and stage raised to at least those of
     /// `previous`.
-    pub(super) fn at_least(self, known: Self) -> Self {
+    pub(super) fn at_least(self, previous: Self) -> Self {
         Self {
-            finding: self.finding.max(known.finding),
-            severity: self.severity.max(known.severity),
-            stage: self.stage.max(known.stage),
+            finding: self.finding.max(previous.finding),
+            severity: self.severity.max(previous.severity),
+            stage: self.stage.max(previous.stage),
             ..self
         }
     }
@@ -100,7 +100,7 @@ pub struct Outbox {
 
 /// A request to reconcile an incident's desired and sent alerts at `due_at`.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
-pub struct Mark {
+pub struct ReconcileRequest {
     pub incident_id: IncidentId,
     pub due_at: Timestamp,
     /// Incidents announced at or after this time count as newly announced. See
@@ -110,42 +110,42 @@ pub struct Mark {
 
 /// Alert memberships, keyed by incident ID and channel ID.
 #[derive(Debug, Default)]
-pub(super) struct Held {
-    open: BTreeMap<(IncidentId, ChannelId), HeldMember>,
+pub(super) struct SentAlerts {
+    open: BTreeMap<(IncidentId, ChannelId), AlertMembership>,
     /// Incident and channel IDs of the memberships whose alert has been resolved.
     ended: BTreeSet<(IncidentId, ChannelId)>,
 }
 
-impl Held {
+impl SentAlerts {
     pub(super) fn has_ended(&self, incident_id: IncidentId, channel_id: ChannelId) -> bool {
         self.ended.contains(&(incident_id, channel_id))
     }
 
-    pub(super) fn has(&self, incident_id: IncidentId, channel_id: ChannelId) -> bool {
+    pub(super) fn contains(&self, incident_id: IncidentId, channel_id: ChannelId) -> bool {
         self.open.contains_key(&(incident_id, channel_id))
     }
 
-    pub(super) fn of(&self, incident_id: IncidentId) -> impl Iterator<Item = &HeldMember> {
+    pub(super) fn for_incident(&self, incident_id: IncidentId) -> impl Iterator<Item = &AlertMembership> {
         self.open
             .range((incident_id, ChannelId::nil())..=(incident_id, ChannelId::max()))
             .map(|(_, row)| row)
     }
 
-    pub(super) fn key(&self, incident_id: IncidentId, channel_id: ChannelId) -> Option<AlertKey> {
+    pub(super) fn alert_key(&self, incident_id: IncidentId, channel_id: ChannelId) -> Option<AlertKey> {
         self.open.get(&(incident_id, channel_id)).map(|row| row.key)
     }
 
-    pub(super) fn insert(&mut self, row: HeldMember) {
-        let place = (row.incident_id, row.key.channel_id);
+    pub(super) fn insert(&mut self, row: AlertMembership) {
+        let key = (row.incident_id, row.key.channel_id);
         if row.is_ended {
-            self.ended.insert(place);
+            self.ended.insert(key);
         } else {
-            self.open.insert(place, row);
+            self.open.insert(key, row);
         }
     }
 
-    pub(super) fn into_alerts(self) -> BTreeMap<AlertKey, Vec<HeldMember>> {
-        let mut alerts: BTreeMap<AlertKey, Vec<HeldMember>> = BTreeMap::new();
+    pub(super) fn into_alerts(self) -> BTreeMap<AlertKey, Vec<AlertMembership>> {
+        let mut alerts: BTreeMap<AlertKey, Vec<AlertMembership>> = BTreeMap::new();
         for row in self.open.into_values() {
             alerts.entry(row.key).or_default().push(row);
         }

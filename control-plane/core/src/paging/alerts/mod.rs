@@ -37,9 +37,9 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::ops::Range;
 use uuid::Uuid;
 
-pub use escalation::RETURN_MS;
-pub use forecast::{FORECAST_MS, FollowUp, Forecast, forecast};
-pub use held::{AlertKey, HeldMember, Level, Mark, Outbox};
+pub use escalation::RESUME_GRACE_PERIOD;
+pub use forecast::{FORECAST_HORIZON, FollowUp, Forecast, forecast};
+pub use held::{AlertKey, AlertMembership, AlertLevel, ReconcileRequest, Outbox};
 
 /// The state needed to reconcile a set of incidents, including all other incidents that share a
 /// group or alert with them.
@@ -49,20 +49,20 @@ pub struct AlertSnapshot {
     pub paging: PagingSnapshot,
     /// The groups that the incidents belong to or lead, keyed by group ID.
     pub groups: BTreeMap<GroupId, StoredGroup>,
-    pub held: Vec<HeldMember>,
+    pub sent: Vec<AlertMembership>,
     pub outbox: BTreeMap<AlertKey, Outbox>,
     /// Incidents with a change that hasn't been announced yet.
-    pub waiting: BTreeSet<IncidentId>,
+    pub pending: BTreeSet<IncidentId>,
     /// Announcements made at or after this time haven't been reconciled yet.
     pub announced_since: Option<Timestamp>,
     /// Announcement times for incidents that an older version announced, keyed by incident ID.
-    pub announced_before: BTreeMap<IncidentId, Timestamp>,
+    pub legacy_announcements: BTreeMap<IncidentId, Timestamp>,
     /// The periods covered by silences and maintenance windows, keyed by monitor ID or by the ID of
     /// a directly silenced incident.
-    pub paused: BTreeMap<Uuid, Vec<Range<Timestamp>>>,
+    pub suppressed_periods: BTreeMap<Uuid, Vec<Range<Timestamp>>>,
     /// When the control plane resumed after downtime, if that was within the last
     /// [`RESUME_GRACE_PERIOD_MS`].
-    pub returned_at: Option<Timestamp>,
+    pub resumed_at: Option<Timestamp>,
     /// The evidence for each incident's announcement (see
     /// [`PagingChanges::evidence`](super::PagingChanges)).
     pub evidence: BTreeMap<IncidentId, Value>,
@@ -75,14 +75,14 @@ pub struct AlertSnapshot {
 #[derive(Debug, Default)]
 pub struct AlertChanges {
     /// New and updated records of the alerts sent to each channel.
-    pub held: Vec<HeldMember>,
+    pub sent: Vec<AlertMembership>,
     pub messages: Vec<AlertMessage>,
     /// The timeline events that the messages refer to. They are numbered on from each incident's
     /// latest event.
     pub notes: Vec<TimelineNote>,
-    pub regrades: Vec<Regrade>,
+    pub severity_changes: Vec<SeverityChange>,
     /// Announcements made by an older version, converted to the current format.
-    pub announced: BTreeMap<IncidentId, Announcement>,
+    pub migrated_announcements: BTreeMap<IncidentId, Announcement>,
     /// Warning incidents that have been included in an alert for the first time.
     pub new_warnings: BTreeSet<IncidentId>,
     /// Groups whose summary changed or that sent their first alert.
@@ -98,13 +98,13 @@ pub struct AlertMessage {
     pub channel_id: ChannelId,
     pub notice: Notice,
     /// The incidents that this message reports to the channel for the first time.
-    pub begins: Vec<IncidentId>,
+    pub new_incidents: Vec<IncidentId>,
 }
 
 /// An open incident whose severity differs from the stored value, or exceeds the severity at which
 /// it was acknowledged.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
-pub struct Regrade {
+pub struct SeverityChange {
     pub incident_id: IncidentId,
     pub severity: Severity,
     pub needs_acknowledgement: bool,
@@ -112,41 +112,41 @@ pub struct Regrade {
 
 /// Computes the messages needed to bring every channel up to date at `now`. `public_url` is the
 /// base URL for links.
-pub fn compare(
+pub fn reconcile_alerts(
     mut snapshot: AlertSnapshot,
     recipients: &RecipientResolver,
     public_url: &str,
     now: Timestamp,
 ) -> AlertChanges {
     let mut changes = AlertChanges::default();
-    let mut held = old_rows::complete(&mut snapshot, recipients, &mut changes);
-    changes.regrades = wanted::regrade(&mut snapshot, &held, now);
+    let mut sent = old_rows::reconstruct_sent_alerts(&mut snapshot, recipients, &mut changes);
+    changes.severity_changes = wanted::update_severities(&mut snapshot, &sent, now);
 
-    let mut comparison = Comparison::new(&snapshot, recipients, public_url, now, changes);
-    comparison.add_wanted(&mut held);
-    let mut steps = comparison.add_escalated(&mut held);
-    for (key, members) in held.into_alerts() {
-        comparison.settle(key, members, steps.remove(&key));
+    let mut reconciler = Reconciler::new(&snapshot, recipients, public_url, now, changes);
+    reconciler.add_desired_alerts(&mut sent);
+    let mut steps = reconciler.apply_escalations(&mut sent);
+    for (key, members) in sent.into_alerts() {
+        reconciler.reconcile_alert(key, members, steps.remove(&key));
     }
-    comparison.finish()
+    reconciler.finish()
 }
 
-struct Comparison<'a> {
+struct Reconciler<'a> {
     snapshot: &'a AlertSnapshot,
     recipients: &'a RecipientResolver,
     public_url: &'a str,
     now: Timestamp,
     /// The incidents in each group, including those only listed as dependants.
-    by_group: BTreeMap<GroupId, Vec<&'a Incident>>,
+    incidents_by_group: BTreeMap<GroupId, Vec<&'a Incident>>,
     /// New timeline events by incident ID. Each is the reason for a message and the channels that
     /// receive it.
     events: BTreeMap<IncidentId, Vec<(String, Vec<ChannelId>)>>,
     /// The groups that have been reported in a message.
-    described: BTreeSet<GroupId>,
+    notified_groups: BTreeSet<GroupId>,
     changes: AlertChanges,
 }
 
-impl<'a> Comparison<'a> {
+impl<'a> Reconciler<'a> {
     fn new(
         snapshot: &'a AlertSnapshot,
         recipients: &'a RecipientResolver,
@@ -154,29 +154,29 @@ impl<'a> Comparison<'a> {
         now: Timestamp,
         changes: AlertChanges,
     ) -> Self {
-        let mut by_group: BTreeMap<GroupId, Vec<&Incident>> = BTreeMap::new();
+        let mut incidents_by_group: BTreeMap<GroupId, Vec<&Incident>> = BTreeMap::new();
         for incident in snapshot.paging.incidents.values() {
             if let Some(group) = incident.group_id {
-                by_group.entry(group).or_default().push(incident);
+                incidents_by_group.entry(group).or_default().push(incident);
             }
         }
-        let (events, described) = Default::default();
-        Self { snapshot, recipients, public_url, now, by_group, events, described, changes }
+        let (events, notified_groups) = Default::default();
+        Self { snapshot, recipients, public_url, now, incidents_by_group, events, notified_groups, changes }
     }
 
     /// Schedules another reconciliation of the incident and its group, no later than `at`.
-    fn compare_at(&mut self, incident: &Incident, at: Timestamp) {
-        let due = self.changes.due.entry(self.snapshot.lead_of(incident)).or_insert(at);
+    fn schedule_at(&mut self, incident: &Incident, at: Timestamp) {
+        let due = self.changes.due.entry(self.snapshot.lead_id(incident)).or_insert(at);
         *due = (*due).min(at);
     }
 
     /// Returns the timeline event number for a message. Channels that are notified for the same
     /// reason share an event.
-    fn event(&mut self, lead: &Incident, channel_id: ChannelId, why: String) -> i64 {
+    fn assign_event_number(&mut self, lead: &Incident, channel_id: ChannelId, reason: String) -> i64 {
         let events = self.events.entry(lead.id).or_default();
-        let index = events.iter().position(|(known, _)| *known == why).unwrap_or(events.len());
+        let index = events.iter().position(|(existing, _)| *existing == reason).unwrap_or(events.len());
         if index == events.len() {
-            events.push((why, Vec::new()));
+            events.push((reason, Vec::new()));
         }
         events[index].1.push(channel_id);
         lead.last_event + 1 + index as i64
@@ -184,25 +184,25 @@ impl<'a> Comparison<'a> {
 
     fn finish(mut self) -> AlertChanges {
         for (id, events) in std::mem::take(&mut self.events) {
-            for (why, channels) in events {
-                self.changes.notes.push(self.note(id, &why, &channels));
+            for (reason, channels) in events {
+                self.changes.notes.push(self.timeline_note(id, &reason, &channels));
             }
         }
 
-        for (id, members) in &self.by_group {
+        for (id, members) in &self.incidents_by_group {
             let Some(group) = self.snapshot.groups.get(id) else { continue };
-            let summary = self.summary(group, members);
-            let paged = group.paged || self.described.contains(id);
+            let summary = self.group_summary(group, members);
+            let paged = group.paged || self.notified_groups.contains(id);
             if (&summary, paged) != (&group.summary, group.paged) {
                 self.changes.groups.push(StoredGroup { summary, paged, ..group.clone() });
             }
         }
 
-        for regrade in self.changes.regrades.iter().filter(|it| it.needs_acknowledgement) {
+        for change in self.changes.severity_changes.iter().filter(|change| change.needs_acknowledgement) {
             let summary =
-                format!("It is {} now, so it needs a new acknowledgement", regrade.severity);
+                format!("It is {} now, so it needs a new acknowledgement", change.severity);
             self.changes.notes.push(TimelineNote::new(
-                regrade.incident_id,
+                change.incident_id,
                 "changed",
                 summary,
                 json!({ "acknowledgement": "outdated" }),
@@ -211,37 +211,37 @@ impl<'a> Comparison<'a> {
 
         // If a row was updated more than once, keep only the last update.
         let rows =
-            self.changes.held.into_iter().map(|row| ((row.incident_id, row.key.channel_id), row));
-        self.changes.held = rows.collect::<BTreeMap<_, _>>().into_values().collect();
+            self.changes.sent.into_iter().map(|row| ((row.incident_id, row.key.channel_id), row));
+        self.changes.sent = rows.collect::<BTreeMap<_, _>>().into_values().collect();
         self.changes
     }
 
     /// Builds the timeline event for a message. It says "queued" rather than "notified", because
     /// only the receiver's response confirms delivery.
-    fn note(&self, incident_id: IncidentId, why: &str, channels: &[ChannelId]) -> TimelineNote {
+    fn timeline_note(&self, incident_id: IncidentId, reason: &str, channels: &[ChannelId]) -> TimelineNote {
         let mut channels: Vec<_> =
             channels.iter().filter_map(|id| self.recipients.channels.get(id)).collect();
         channels.sort_by_key(|channel| &channel.name);
         let names = |is_disabled: bool| {
-            let some = channels.iter().filter(|channel| channel.is_disabled == is_disabled);
-            some.map(|channel| channel.name.as_str()).collect::<Vec<_>>()
+            let matching = channels.iter().filter(|channel| channel.is_disabled == is_disabled);
+            matching.map(|channel| channel.name.as_str()).collect::<Vec<_>>()
         };
 
-        let (working, disabled) = (names(false), names(true));
-        let is = if disabled.len() == 1 { "is" } else { "are" };
+        let (enabled, disabled) = (names(false), names(true));
+        let verb = if disabled.len() == 1 { "is" } else { "are" };
         let disabled =
-            (!disabled.is_empty()).then(|| format!("{} {is} disabled", disabled.join(", ")));
-        let (kind, summary) = match (working.join(", "), disabled) {
-            (names, None) => ("paged", format!("Queued for {names} ({why})")),
-            (names, Some(off)) if names.is_empty() => {
-                ("held", format!("Nobody was notified ({why}): {off}"))
+            (!disabled.is_empty()).then(|| format!("{} {verb} disabled", disabled.join(", ")));
+        let (kind, summary) = match (enabled.join(", "), disabled) {
+            (names, None) => ("paged", format!("Queued for {names} ({reason})")),
+            (names, Some(disabled_note)) if names.is_empty() => {
+                ("held", format!("Nobody was notified ({reason}): {disabled_note}"))
             }
-            (names, Some(off)) => ("paged", format!("Queued for {names} ({why}); {off}")),
+            (names, Some(disabled_note)) => ("paged", format!("Queued for {names} ({reason}); {disabled_note}")),
         };
 
         let mut evidence =
             self.snapshot.evidence.get(&incident_id).cloned().unwrap_or_else(|| json!({}));
-        evidence["channels"] = json!(working);
+        evidence["channels"] = json!(enabled);
         TimelineNote::new(incident_id, kind, summary, evidence)
     }
 }
@@ -254,12 +254,12 @@ impl AlertSnapshot {
 
     /// Returns the ID of the lead of the incident's group, or the incident's own ID if it has no
     /// group.
-    fn lead_of(&self, incident: &Incident) -> IncidentId {
+    fn lead_id(&self, incident: &Incident) -> IncidentId {
         self.group_of(incident).map_or(incident.id, |group| group.lead_incident_id)
     }
 
     /// Returns `true` if the incident is resolved and its resolution has been announced.
-    fn is_over(&self, incident: &Incident) -> bool {
-        incident.resolved_at.is_some() && !self.waiting.contains(&incident.id)
+    fn is_resolution_announced(&self, incident: &Incident) -> bool {
+        incident.resolved_at.is_some() && !self.pending.contains(&incident.id)
     }
 }

@@ -1,67 +1,67 @@
 //! Plans new groups, their new members, and the announcements of incidents without a group.
 
-use super::{Planner, events};
+use super::{Planner, pending_event_numbers};
 use crate::correlation::Verdict;
 use crate::ids::IncidentId;
 use crate::notification::NoticeKind;
 use crate::paging::cause::{self, Cause, CauseKind};
-use crate::paging::stage::Stage;
-use crate::paging::{Candidate, Form, GroupRef, Join};
+use crate::paging::stage::NotificationStep;
+use crate::paging::{Candidate, PlannedGroup, GroupRef, GroupJoin};
 use std::collections::{BTreeMap, BTreeSet};
 
 impl Planner<'_> {
-    pub(super) fn form(&mut self, cause: &Cause, members: &[usize], quiet: bool) {
-        let all = || members.iter().map(|position| (*position, &self.input.candidates[*position]));
+    pub(super) fn create_group(&mut self, cause: &Cause, members: &[usize], low_priority: bool) {
+        let candidates = || members.iter().map(|position| (*position, &self.input.candidates[*position]));
         // Choose the lead: prefer a member that was already announced, then the first member that
         // is still failing.
-        let notified = all().find(|(_, one)| one.paged);
-        let failing = all().find(|(position, _)| self.opens_unresolved(*position));
-        let Some((lead_position, lead)) = notified.or(failing).or_else(|| all().next()) else {
+        let notified = candidates().find(|(_, member)| member.paged);
+        let failing = candidates().find(|(position, _)| self.is_unannounced_failure(*position));
+        let Some((lead_position, lead)) = notified.or(failing).or_else(|| candidates().next()) else {
             return;
         };
 
-        let over = notified.is_none() && failing.is_none();
+        let all_resolved = notified.is_none() && failing.is_none();
         let group = GroupRef::LedBy(lead.incident_id);
         if notified.is_none() {
             let event = match self.stages[lead_position] {
-                Stage::Opens { event, .. } => event,
-                _ => lead.waiting.first().map_or(0, |waiting| waiting.event_number),
+                NotificationStep::Announce { event_number, .. } => event_number,
+                _ => lead.pending.first().map_or(0, |intent| intent.event_number),
             };
-            let kind = if over { NoticeKind::Resolved } else { NoticeKind::Opened };
-            self.send(lead, event, kind, (over, quiet), Some(group));
+            let kind = if all_resolved { NoticeKind::Resolved } else { NoticeKind::Opened };
+            self.plan_notification(lead, event, kind, (all_resolved, low_priority), Some(group));
         }
 
         // Skip members that were announced individually, because they keep their own alerts.
-        let others = all().filter(|(position, one)| *position != lead_position && !one.paged);
-        let others: Vec<&Candidate> = others.map(|(_, one)| one).collect();
-        let suppressed = self.suppressed_by(members);
-        self.plan.forms.push(Form {
+        let others = candidates().filter(|(position, member)| *position != lead_position && !member.paged);
+        let others: Vec<&Candidate> = others.map(|(_, member)| member).collect();
+        let suppressed = self.suppressed_dependants(members);
+        self.plan.new_groups.push(PlannedGroup {
             cause: cause.clone(),
             lead: lead.incident_id,
             members: others.iter().map(|member| member.incident_id).collect(),
-            summary: cause.sentence(
+            summary: cause.summary(
                 members.len(),
-                cause::shared_verdict(quiet, all().all(|(_, one)| one.is_degraded())),
+                cause::group_verdict(low_priority, candidates().all(|(_, member)| member.is_degraded())),
             ),
             suppressed,
-            quiet,
+            is_low_priority: low_priority,
         });
 
         for member in others {
-            self.join(member, group);
+            self.add_to_group(member, group);
         }
     }
 
-    pub(super) fn opens_unresolved(&self, position: usize) -> bool {
-        use Stage::{Opens, OpensSoon, WarnsSoon};
-        matches!(self.stages[position], Opens { over: false, .. } | OpensSoon | WarnsSoon)
+    pub(super) fn is_unannounced_failure(&self, position: usize) -> bool {
+        use NotificationStep::{Announce, OutagePending, WarningPending};
+        matches!(self.stages[position], Announce { resolved: false, .. } | OutagePending | WarningPending)
     }
 
-    pub(super) fn join(&mut self, candidate: &Candidate, group: GroupRef) {
-        self.plan.joins.push(Join {
+    pub(super) fn add_to_group(&mut self, candidate: &Candidate, group: GroupRef) {
+        self.plan.joins.push(GroupJoin {
             incident_id: candidate.incident_id,
             group,
-            events: events(candidate),
+            events: pending_event_numbers(candidate),
             suppressed: false,
         });
     }
@@ -70,13 +70,13 @@ impl Planner<'_> {
     ///
     /// Low-priority groups are skipped, because the parent leaves such a group when its failure
     /// reaches the quorum.
-    pub(super) fn list(&mut self, candidate: &Candidate, parent: Option<&str>) {
+    pub(super) fn list_in_parent_group(&mut self, candidate: &Candidate, parent: Option<&str>) {
         let parent = parent.and_then(|name| self.graph.get(name));
-        let group = parent.and_then(|parent| self.group_of(parent));
-        if let Some(group) = group.filter(|group| !group.quiet && candidate.group.is_none()) {
-            self.plan.joins.push(Join {
+        let group = parent.and_then(|parent| self.current_group(parent));
+        if let Some(group) = group.filter(|group| !group.is_low_priority && candidate.group.is_none()) {
+            self.plan.joins.push(GroupJoin {
                 incident_id: candidate.incident_id,
-                group: GroupRef::Known(group.id),
+                group: GroupRef::Existing(group.id),
                 events: Vec::new(),
                 suppressed: true,
             });
@@ -84,41 +84,41 @@ impl Planner<'_> {
     }
 
     /// Announces a candidate that has no common cause, listing any suppressed dependants with it.
-    pub(super) fn alone(&mut self, position: usize, quiet: bool) {
+    pub(super) fn announce_individually(&mut self, position: usize, low_priority: bool) {
         let candidate = &self.input.candidates[position];
-        let Stage::Opens { event, over, .. } = self.stages[position] else { return };
-        let kind = if over { NoticeKind::Resolved } else { NoticeKind::Opened };
+        let NotificationStep::Announce { event_number, resolved, .. } = self.stages[position] else { return };
+        let kind = if resolved { NoticeKind::Resolved } else { NoticeKind::Opened };
 
-        let suppressed = if over { Vec::new() } else { self.suppressed_by(&[position]) };
+        let suppressed = if resolved { Vec::new() } else { self.suppressed_dependants(&[position]) };
         let group = (!suppressed.is_empty()).then_some(GroupRef::LedBy(candidate.incident_id));
         if !suppressed.is_empty() {
             let cause = Cause::new(CauseKind::Parent, &candidate.name);
-            self.plan.forms.push(Form {
-                summary: cause.with_dependants(suppressed.len()),
+            self.plan.new_groups.push(PlannedGroup {
+                summary: cause.describe_parent_outage(suppressed.len()),
                 cause,
                 lead: candidate.incident_id,
                 members: Vec::new(),
                 suppressed,
-                quiet,
+                is_low_priority: low_priority,
             });
         }
 
-        self.send(candidate, event, kind, (over, quiet), group);
+        self.plan_notification(candidate, event_number, kind, (resolved, low_priority), group);
     }
 
     /// Returns the ungrouped incidents that are suppressed, directly or transitively, because one
     /// of `members` is down.
-    fn suppressed_by(&self, members: &[usize]) -> Vec<IncidentId> {
+    fn suppressed_dependants(&self, members: &[usize]) -> Vec<IncidentId> {
         let mut children: BTreeMap<&str, Vec<usize>> = BTreeMap::new();
         for (position, stage) in self.stages.iter().enumerate() {
             let candidate = &self.input.candidates[position];
             let parent = match stage {
                 _ if candidate.group.is_some() => None,
-                Stage::Suppressed { down, .. } => *down,
+                NotificationStep::Suppressed { down_parent, .. } => *down_parent,
                 // The candidate has only just failed, so its own announcement isn't due yet.
-                Stage::Rests if candidate.verdict == Verdict::Down && !candidate.paged => {
-                    let open = Some(candidate).filter(|it| !it.resolved);
-                    open.and_then(|it| self.graph.suppression_of(it, self.now)?.down)
+                NotificationStep::Idle if candidate.verdict == Verdict::Down && !candidate.paged => {
+                    let unresolved = Some(candidate).filter(|candidate| !candidate.resolved);
+                    unresolved.and_then(|candidate| self.graph.find_suppression(candidate, self.now)?.down_parent)
                 }
                 _ => None,
             };
@@ -127,15 +127,15 @@ impl Planner<'_> {
             }
         }
 
-        let (mut next, mut found) = (members.to_vec(), BTreeSet::new());
-        while let Some(position) = next.pop() {
+        let (mut stack, mut descendants) = (members.to_vec(), BTreeSet::new());
+        while let Some(position) = stack.pop() {
             let name = self.input.candidates[position].name.as_str();
-            let own = children.remove(name).unwrap_or_default();
-            found.extend(&own);
-            next.extend(own);
+            let direct_children = children.remove(name).unwrap_or_default();
+            descendants.extend(&direct_children);
+            stack.extend(direct_children);
         }
 
-        found
+        descendants
             .into_iter()
             .map(|position: usize| self.input.candidates[position].incident_id)
             .collect()

@@ -3,10 +3,10 @@
 mod members;
 mod opening;
 
-use super::parents::Graph;
-use super::stage::{QUORUM_ENDED, Stage, stage};
+use super::parents::DependencyGraph;
+use super::stage::{QUORUM_LOST_REASON, NotificationStep, next_step};
 use super::{
-    Candidate, Fold, Group, GroupRef, Input, Plan, Send, SuppressedIntents, SuppressionReason,
+    Candidate, DismissedIntents, Group, GroupRef, Input, Plan, PlannedAnnouncement, SuppressedIntents, SuppressionReason,
 };
 use crate::ids::GroupId;
 use crate::notification::NoticeKind;
@@ -16,70 +16,70 @@ use std::collections::{BTreeMap, BTreeSet};
 pub(super) struct Planner<'a> {
     input: &'a Input,
     now: Timestamp,
-    graph: Graph<'a>,
-    stages: Vec<Stage<'a>>,
+    graph: DependencyGraph<'a>,
+    stages: Vec<NotificationStep<'a>>,
     groups: BTreeMap<GroupId, &'a Group>,
     /// IDs of the groups to which this plan adds a member that is still failing.
-    grown: BTreeSet<GroupId>,
+    extended_groups: BTreeSet<GroupId>,
     plan: Plan,
 }
 
 impl<'a> Planner<'a> {
     pub(super) fn new(input: &'a Input, now: Timestamp) -> Self {
-        let graph = Graph::new(&input.candidates);
-        let stages = input.candidates.iter().map(|one| stage(one, &graph, now)).collect();
+        let graph = DependencyGraph::new(&input.candidates);
+        let stages = input.candidates.iter().map(|candidate| next_step(candidate, &graph, now)).collect();
         let groups = input.groups.iter().map(|group| (group.id, group)).collect();
-        Self { input, now, graph, stages, groups, grown: BTreeSet::new(), plan: Plan::default() }
+        Self { input, now, graph, stages, groups, extended_groups: BTreeSet::new(), plan: Plan::default() }
     }
 
     pub(super) fn run(mut self) -> Plan {
-        let (mut outages, mut quiet) = (Vec::new(), Vec::new());
+        let (mut outages, mut warnings) = (Vec::new(), Vec::new());
         for (position, candidate) in self.input.candidates.iter().enumerate() {
             match self.stages[position].clone() {
-                Stage::Rests | Stage::OpensSoon | Stage::WarnsSoon => {}
-                Stage::Done { why } => self.fold(candidate, why),
-                Stage::Shrank => self.fold_pages(candidate),
-                Stage::Suppressed { until, reason, why, down } => {
-                    self.suppress(candidate, until, (reason, why));
-                    self.list(candidate, down);
+                NotificationStep::Idle | NotificationStep::OutagePending | NotificationStep::WarningPending => {}
+                NotificationStep::Discard { explanation: why } => self.discard_intents(candidate, why),
+                NotificationStep::BelowQuorum => self.discard_outage_intents(candidate),
+                NotificationStep::Suppressed { until, reason, explanation, down_parent } => {
+                    self.suppress(candidate, until, (reason, explanation));
+                    self.list_in_parent_group(candidate, down_parent);
                 }
-                Stage::Widens { event, quiet } => {
-                    self.send(candidate, event, NoticeKind::Widened, (false, quiet), None);
+                NotificationStep::Escalate { event_number: event, low_priority: quiet } => {
+                    self.plan_notification(candidate, event, NoticeKind::Widened, (false, quiet), None);
                 }
-                Stage::Ends { event, quiet } => {
-                    self.send(candidate, event, NoticeKind::Resolved, (false, quiet), None);
+                NotificationStep::Resolve { event_number, low_priority } => {
+                    self.plan_notification(candidate, event_number, NoticeKind::Resolved, (false, low_priority), None);
                 }
-                Stage::Opens { quiet: true, .. } => quiet.push(position),
-                Stage::Opens { quiet: false, .. } => outages.push(position),
+                NotificationStep::Announce { low_priority: true, .. } => warnings.push(position),
+                NotificationStep::Announce { low_priority: false, .. } => outages.push(position),
             }
         }
 
-        let (late, outages): (Vec<usize>, Vec<usize>) =
-            outages.into_iter().partition(|position| self.input.candidates[*position].found_late);
-        self.open_by_severity(outages, false);
-        self.open_late(late);
-        let quiet = self.gather(quiet);
-        self.open_by_severity(quiet, true);
+        let (late_outages, outages): (Vec<usize>, Vec<usize>) =
+            outages.into_iter().partition(|position| self.input.candidates[*position].detected_late);
+        self.announce_by_severity(outages, false);
+        self.announce_late_outages(late_outages);
+        let warnings = self.delay_groupable_warnings(warnings);
+        self.announce_by_severity(warnings, true);
 
-        self.close();
+        self.close_resolved_groups();
         self.plan
     }
 
-    fn fold(&mut self, candidate: &Candidate, why: &str) {
-        self.plan.folds.push(Fold {
+    fn discard_intents(&mut self, candidate: &Candidate, explanation: &str) {
+        self.plan.dismissals.push(DismissedIntents {
             incident_id: candidate.incident_id,
-            events: events(candidate),
-            why: why.to_owned(),
+            events: pending_event_numbers(candidate),
+            explanation: explanation.to_owned(),
         });
     }
 
     /// Discards the intents that require a quorum. Low-priority intents remain pending.
-    fn fold_pages(&mut self, candidate: &Candidate) {
-        let pages = candidate.waiting.iter().filter(|waiting| !waiting.quiet);
-        self.plan.folds.push(Fold {
+    fn discard_outage_intents(&mut self, candidate: &Candidate) {
+        let outage_intents = candidate.pending.iter().filter(|intent| !intent.is_low_priority);
+        self.plan.dismissals.push(DismissedIntents {
             incident_id: candidate.incident_id,
-            events: pages.map(|waiting| waiting.event_number).collect(),
-            why: QUORUM_ENDED.to_owned(),
+            events: outage_intents.map(|intent| intent.event_number).collect(),
+            explanation: QUORUM_LOST_REASON.to_owned(),
         });
     }
 
@@ -87,57 +87,57 @@ impl<'a> Planner<'a> {
         &mut self,
         candidate: &Candidate,
         until: Timestamp,
-        (reason, why): (SuppressionReason, String),
+        (reason, explanation): (SuppressionReason, String),
     ) {
-        let due = candidate.waiting.iter().filter(|waiting| waiting.due_at <= self.now);
-        let events = due.map(|waiting| waiting.event_number).collect();
+        let due_intents = candidate.pending.iter().filter(|intent| intent.due_at <= self.now);
+        let events = due_intents.map(|intent| intent.event_number).collect();
         self.plan.suppressions.push(SuppressedIntents {
             incident_id: candidate.incident_id,
             events,
             until,
             reason,
-            why,
+            explanation,
         });
     }
 
     /// Returns the open group that the candidate belongs to, if any.
-    fn group_of(&self, candidate: &Candidate) -> Option<&'a Group> {
+    fn current_group(&self, candidate: &Candidate) -> Option<&'a Group> {
         candidate.group.and_then(|id| self.groups.get(&id).copied())
     }
 
-    fn send(
+    fn plan_notification(
         &mut self,
         candidate: &Candidate,
         event_number: i64,
         kind: NoticeKind,
-        (opening_included, quiet): (bool, bool),
+        (opening_included, low_priority): (bool, bool),
         group: Option<GroupRef>,
     ) {
-        let others = candidate.waiting.iter().map(|waiting| waiting.event_number);
-        self.plan.sends.push(Send {
+        let pending_events = candidate.pending.iter().map(|intent| intent.event_number);
+        self.plan.announcements.push(PlannedAnnouncement {
             incident_id: candidate.incident_id,
             event_number,
             kind,
             opening_included,
-            quiet,
+            is_low_priority: low_priority,
             group,
-            folded: others.filter(|number| *number != event_number).collect(),
+            merged_events: pending_events.filter(|number| *number != event_number).collect(),
         });
     }
 
     /// Closes groups whose members are all resolved, unless a member's recovery notification is
     /// still waiting for its verdict history.
-    fn close(&mut self) {
+    fn close_resolved_groups(&mut self) {
         let candidates = self.input.candidates.iter().zip(&self.stages);
-        let waiting = candidates.filter(|(one, stage)| one.resolved && **stage == Stage::Rests);
-        let mut lasting: BTreeSet<GroupId> = waiting.filter_map(|(one, _)| one.group).collect();
-        lasting.extend(&self.grown);
+        let awaiting_history = candidates.filter(|(candidate, stage)| candidate.resolved && **stage == NotificationStep::Idle);
+        let mut keep_open: BTreeSet<GroupId> = awaiting_history.filter_map(|(candidate, _)| candidate.group).collect();
+        keep_open.extend(&self.extended_groups);
         let groups = self.input.groups.iter();
-        let over = groups.filter(|group| group.unresolved == 0 && !lasting.contains(&group.id));
-        self.plan.closes.extend(over.map(|group| group.id));
+        let resolved = groups.filter(|group| group.unresolved == 0 && !keep_open.contains(&group.id));
+        self.plan.closed_groups.extend(resolved.map(|group| group.id));
     }
 }
 
-fn events(candidate: &Candidate) -> Vec<i64> {
-    candidate.waiting.iter().map(|waiting| waiting.event_number).collect()
+fn pending_event_numbers(candidate: &Candidate) -> Vec<i64> {
+    candidate.pending.iter().map(|intent| intent.event_number).collect()
 }

@@ -2,9 +2,9 @@
 //! group.
 
 use super::Planner;
-use crate::paging::cause::{self, CauseKind, clusters, together};
-use crate::paging::stage::Stage;
-use crate::paging::warnings::{GATHERS, Warnings};
+use crate::paging::cause::{self, CauseKind, find_clusters, started_together};
+use crate::paging::stage::NotificationStep;
+use crate::paging::warnings::{WARNING_DELAY_REASON, WarningIndex};
 use crate::paging::{Candidate, Group, GroupRef, SuppressionReason};
 use crate::severity::Severity;
 use std::collections::{BTreeMap, BTreeSet};
@@ -12,20 +12,20 @@ use std::collections::{BTreeMap, BTreeSet};
 impl<'a> Planner<'a> {
     /// Delays warnings that related warnings may soon follow, and returns the indices of the
     /// remaining warnings.
-    pub(super) fn gather(&mut self, mut ready: Vec<usize>) -> Vec<usize> {
+    pub(super) fn delay_groupable_warnings(&mut self, mut ready: Vec<usize>) -> Vec<usize> {
         if ready.is_empty() {
             return ready;
         }
 
-        let (input, warnings) = (self.input, Warnings::new(self.input));
+        let (input, warnings) = (self.input, WarningIndex::new(self.input));
         ready.retain(|position| {
             let candidate = &input.candidates[*position];
-            let group = self.open_group_for(candidate, true);
-            let joins = group.is_some_and(|group| candidate.group != Some(group.id));
-            let Some(until) = warnings.wait_of(candidate, self.now).filter(|_| !joins) else {
+            let group = self.find_matching_group(candidate, true);
+            let joins_open_group = group.is_some_and(|group| candidate.group != Some(group.id));
+            let Some(until) = warnings.delay_until(candidate, self.now).filter(|_| !joins_open_group) else {
                 return true;
             };
-            self.suppress(candidate, until, (SuppressionReason::Group, GATHERS.to_owned()));
+            self.suppress(candidate, until, (SuppressionReason::Group, WARNING_DELAY_REASON.to_owned()));
             false
         });
         ready
@@ -33,32 +33,32 @@ impl<'a> Planner<'a> {
 
     /// Announces each severity separately. A group can't mix severities, because an alert keeps the
     /// severity that it opened with.
-    pub(super) fn open_by_severity(&mut self, ready: Vec<usize>, quiet: bool) {
+    pub(super) fn announce_by_severity(&mut self, ready: Vec<usize>, low_priority: bool) {
         let mut by_severity: BTreeMap<Option<Severity>, Vec<usize>> = BTreeMap::new();
         for position in ready {
             by_severity.entry(self.input.candidates[position].severity).or_default().push(position);
         }
         for (severity, ready) in by_severity {
-            self.open(&ready, severity, quiet);
+            self.announce(&ready, severity, low_priority);
         }
     }
 
     /// Announces the candidates indexed by `ready`, grouping those that share a cause.
-    fn open(&mut self, ready: &[usize], severity: Option<Severity>, quiet: bool) {
+    fn announce(&mut self, ready: &[usize], severity: Option<Severity>, low_priority: bool) {
         let mut pool = Vec::new();
         for position in ready {
             let candidate = &self.input.candidates[*position];
-            let group = self.open_group_for(candidate, quiet);
+            let group = self.find_matching_group(candidate, low_priority);
             let group = group.filter(|group| candidate.group != Some(group.id));
-            let is_over = matches!(self.stages[*position], Stage::Opens { over: true, .. });
+            let is_resolved = matches!(self.stages[*position], NotificationStep::Announce { resolved: true, .. });
             // The candidate needs its own notification, so remove it from its current group. That
             // group was either low-priority or only listed the candidate as a dependant.
-            if self.group_of(candidate).is_some() {
-                self.plan.leaves.push(candidate.incident_id);
+            if self.current_group(candidate).is_some() {
+                self.plan.ungrouped.push(candidate.incident_id);
             }
-            self.grown.extend(group.filter(|_| !is_over).map(|group| group.id));
+            self.extended_groups.extend(group.filter(|_| !is_resolved).map(|group| group.id));
             match group {
-                Some(group) => self.join(candidate, GroupRef::Known(group.id)),
+                Some(group) => self.add_to_group(candidate, GroupRef::Existing(group.id)),
                 None => pool.push(*position),
             }
         }
@@ -69,47 +69,47 @@ impl<'a> Planner<'a> {
         }
 
         pool.extend(
-            self.company(quiet).filter(|it| self.input.candidates[*it].severity == severity),
+            self.groupable_candidates(low_priority).filter(|index| self.input.candidates[*index].severity == severity),
         );
         let mut grouped = BTreeSet::new();
-        for cluster in clusters(self.input, &pool) {
+        for cluster in find_clusters(self.input, &pool) {
             if cluster.members.iter().any(|member| ready.contains(member)) {
                 grouped.extend(cluster.members.iter().copied());
-                self.form(&cluster.cause, &cluster.members, quiet);
+                self.create_group(&cluster.cause, &cluster.members, low_priority);
             }
         }
 
         for position in ready.difference(&grouped) {
-            self.alone(*position, quiet);
+            self.announce_individually(*position, low_priority);
         }
     }
 
     /// Announces outages that were detected late. They are grouped only with each other, because
     /// the notification for an ongoing group couldn't report them as resolved.
-    pub(super) fn open_late(&mut self, mut late: Vec<usize>) {
-        for cluster in clusters(self.input, &late) {
-            self.form(&cluster.cause, &cluster.members, false);
+    pub(super) fn announce_late_outages(&mut self, mut late_outages: Vec<usize>) {
+        for cluster in find_clusters(self.input, &late_outages) {
+            self.create_group(&cluster.cause, &cluster.members, false);
             let members: BTreeSet<&usize> = cluster.members.iter().collect();
-            late.retain(|position| !members.contains(position));
+            late_outages.retain(|position| !members.contains(position));
         }
-        late.into_iter().for_each(|position| self.alone(position, false));
+        late_outages.into_iter().for_each(|position| self.announce_individually(position, false));
     }
 
     /// Returns an open group that shares a cause with `candidate` and started at about the same
     /// time.
-    pub(super) fn open_group_for(&self, candidate: &Candidate, quiet: bool) -> Option<&'a Group> {
-        let causes = cause::causes(candidate);
-        let start = (candidate.started_at, candidate.interval_ms);
+    pub(super) fn find_matching_group(&self, candidate: &Candidate, low_priority: bool) -> Option<&'a Group> {
+        let causes = cause::possible_causes(candidate);
+        let start = (candidate.started_at, candidate.interval);
         let mut groups = self.input.groups.iter().filter(|group| {
             // Don't mix priorities in a group, because they notify different users and resolve at
             // different times.
-            group.quiet == quiet
+            group.is_low_priority == low_priority
                 && group.severity.is_none_or(|severity| Some(severity) == candidate.severity)
                 && causes.contains(&group.cause)
                 && (group.unresolved > 0 || candidate.resolved)
-                && !self.is_led_by_its_cause(group)
+                && !self.is_led_by_parent(group)
                 && (group.cause.kind == CauseKind::Upgrade
-                    || together(start, (group.newest_started_at, group.interval_ms)))
+                    || started_together(start, (group.latest_started_at, group.interval)))
         });
         groups.next()
     }
@@ -117,25 +117,25 @@ impl<'a> Planner<'a> {
     /// Returns `true` if the group consists of a parent monitor as lead and its suppressed
     /// dependants. A dependant that is still failing after the parent recovers is announced
     /// separately.
-    fn is_led_by_its_cause(&self, group: &Group) -> bool {
-        let mut lead = self.input.candidates.iter().filter(|one| one.incident_id == group.lead);
+    fn is_led_by_parent(&self, group: &Group) -> bool {
+        let mut lead = self.input.candidates.iter().filter(|candidate| candidate.incident_id == group.lead);
         group.cause.kind == CauseKind::Parent
             && lead.next().is_none_or(|lead| lead.name == group.cause.value)
     }
 
     /// Returns the indices of other failing incidents that could join a new group, because they
     /// were announced individually or are due to be announced soon.
-    fn company(&self, quiet: bool) -> impl Iterator<Item = usize> + use<'_, 'a> {
+    fn groupable_candidates(&self, low_priority: bool) -> impl Iterator<Item = usize> + use<'_, 'a> {
         let candidates = self.input.candidates.iter().enumerate();
-        let alone = candidates.filter(move |(position, candidate)| {
-            let notified = candidate.paged && !candidate.resolved && candidate.waiting.is_empty();
-            let soon = self.stages[*position] == Stage::OpensSoon;
-            let free = self.group_of(candidate).is_none_or(|group| group.quiet);
-            match quiet {
-                true => self.stages[*position] == Stage::WarnsSoon,
-                false => (notified || soon) && free,
+        let groupable = candidates.filter(move |(position, candidate)| {
+            let is_notified = candidate.paged && !candidate.resolved && candidate.pending.is_empty();
+            let opens_soon = self.stages[*position] == NotificationStep::OutagePending;
+            let can_join = self.current_group(candidate).is_none_or(|group| group.is_low_priority);
+            match low_priority {
+                true => self.stages[*position] == NotificationStep::WarningPending,
+                false => (is_notified || opens_soon) && can_join,
             }
         });
-        alone.map(|(position, _)| position)
+        groupable.map(|(position, _)| position)
     }
 }

@@ -12,8 +12,8 @@ use hyperverge_protocol::problem::FieldProblem;
 use url::Url;
 
 /// Maximum number of allowed hosts per secret.
-pub const HOSTS: usize = 100;
-const RULE: &str = "must be a host such as api.example.com, *.example.com or db.example.com:5432, \
+pub const MAX_HOSTS: usize = 100;
+const INVALID_HOST_MESSAGE: &str = "must be a host such as api.example.com, *.example.com or db.example.com:5432, \
                     or an origin such as https://api.example.com";
 
 /// A parsed allowlist entry or request destination.
@@ -39,9 +39,9 @@ impl Host {
         is_tls_host(&url.host()?).then_some(Self { scheme, name, port })
     }
 
-    fn text(&self, wildcard: &str) -> String {
-        let usual = |scheme: &str| if scheme == "https" { 443 } else { 80 };
-        let port = self.port.filter(|port| self.scheme.as_deref().map(usual) != Some(*port));
+    fn to_canonical_string(&self, wildcard: &str) -> String {
+        let default_port = |scheme: &str| if scheme == "https" { 443 } else { 80 };
+        let port = self.port.filter(|port| self.scheme.as_deref().map(default_port) != Some(*port));
         let scheme = self.scheme.as_ref().map(|scheme| format!("{scheme}://")).unwrap_or_default();
         let port = port.map(|port| format!(":{port}")).unwrap_or_default();
         format!("{scheme}{wildcard}{}{port}", self.name)
@@ -49,42 +49,42 @@ impl Host {
 }
 
 /// Parses an allowlist entry, returning the host and whether it is a wildcard.
-fn entry(text: &str) -> Option<(Host, bool)> {
+fn parse_entry(text: &str) -> Option<(Host, bool)> {
     let text = text.trim().trim_end_matches('/');
-    let (scheme, rest) = text.split_at(text.find("://").map_or(0, |at| at + 3));
+    let (scheme, rest) = text.split_at(text.find("://").map_or(0, |offset| offset + 3));
     let domain = rest.strip_prefix("*.");
     let host = Host::parse(&format!("{scheme}{}", domain.unwrap_or(rest)))?;
-    let is_plain = !rest.contains(['/', '?', '#', '@', '\\']);
-    let fits = domain.is_none() || psl::domain_str(&host.name).is_some();
-    (is_plain && fits).then_some((host, domain.is_some()))
+    let is_host_only = !rest.contains(['/', '?', '#', '@', '\\']);
+    let is_specific_enough = domain.is_none() || psl::domain_str(&host.name).is_some();
+    (is_host_only && is_specific_enough).then_some((host, domain.is_some()))
 }
 
 /// Validates the `hosts` field and returns its entries in canonical form.
-pub fn normal_hosts(given: &[String]) -> Result<Vec<String>, Vec<FieldProblem>> {
-    if !(1..=HOSTS).contains(&given.len()) {
-        let rule = format!("must list 1 to {HOSTS} hosts that may receive the secret");
+pub fn normalise_hosts(entries: &[String]) -> Result<Vec<String>, Vec<FieldProblem>> {
+    if !(1..=MAX_HOSTS).contains(&entries.len()) {
+        let rule = format!("must list 1 to {MAX_HOSTS} hosts that may receive the secret");
         return Err(vec![FieldProblem::new("hosts", rule)]);
     }
 
     let (mut hosts, mut problems) = (Vec::new(), Vec::new());
-    for (index, text) in given.iter().enumerate() {
-        match entry(text).map(|(host, is_domain)| host.text(if is_domain { "*." } else { "" })) {
+    for (index, text) in entries.iter().enumerate() {
+        match parse_entry(text).map(|(host, is_wildcard)| host.to_canonical_string(if is_wildcard { "*." } else { "" })) {
             Some(host) if hosts.contains(&host) => {}
             Some(host) => hosts.push(host),
-            None => problems.push(FieldProblem::new(format!("hosts[{index}]"), RULE)),
+            None => problems.push(FieldProblem::new(format!("hosts[{index}]"), INVALID_HOST_MESSAGE)),
         }
     }
     if problems.is_empty() { Ok(hosts) } else { Err(problems) }
 }
 
 /// Returns `true` if any entry in `hosts` matches `destination`, which is a URL or `host:port`.
-pub(super) fn allow(hosts: &[String], receiver: &str) -> bool {
-    let Some(receiver) = Host::parse(receiver) else { return false };
-    hosts.iter().filter_map(|text| entry(text)).any(|(host, is_domain)| {
-        let rest = receiver.name.strip_suffix(&host.name);
-        rest.is_some_and(|rest| if is_domain { rest.ends_with('.') } else { rest.is_empty() })
-            && (host.scheme.is_none() || host.scheme == receiver.scheme)
-            && (host.port.is_none() || host.port == receiver.port)
+pub(super) fn is_allowed(hosts: &[String], destination: &str) -> bool {
+    let Some(destination) = Host::parse(destination) else { return false };
+    hosts.iter().filter_map(|text| parse_entry(text)).any(|(host, is_wildcard)| {
+        let subdomain = destination.name.strip_suffix(&host.name);
+        subdomain.is_some_and(|prefix| if is_wildcard { prefix.ends_with('.') } else { prefix.is_empty() })
+            && (host.scheme.is_none() || host.scheme == destination.scheme)
+            && (host.port.is_none() || host.port == destination.port)
     })
 }
 
@@ -93,8 +93,8 @@ mod tests {
     use super::*;
 
     #[test]
-    fn entry_allows_only_its_hosts() {
-        for (entry, receiver, expected) in [
+    fn entry_allows_only_matching_destinations() {
+        for (entry, destination, expected) in [
             ("api.example.com", "https://API.example.com./x", true),
             ("api.example.com", "api.example.com:5432", true),
             ("api.example.com", "https://api.example.com.other.test", false),
@@ -109,18 +109,18 @@ mod tests {
             ("db.example.com:5432", "db.example.com:5433", false),
             ("::1", "http://[::1]:8080", true),
         ] {
-            let hosts = normal_hosts(&[entry.to_owned()]).unwrap();
-            assert_eq!(allow(&hosts, receiver), expected, "{entry} {receiver}");
+            let hosts = normalise_hosts(&[entry.to_owned()]).unwrap();
+            assert_eq!(is_allowed(&hosts, destination), expected, "{entry} {destination}");
         }
     }
 
     #[test]
-    fn entries_get_one_spelling() {
-        let given = [" HTTPS://Api.Example.com:443/ ", "https://api.example.com", "*.bücher.de"];
-        let hosts = normal_hosts(&given.map(str::to_owned)).unwrap();
+    fn entries_are_normalised_and_deduplicated() {
+        let entries = [" HTTPS://Api.Example.com:443/ ", "https://api.example.com", "*.bücher.de"];
+        let hosts = normalise_hosts(&entries.map(str::to_owned)).unwrap();
         assert_eq!(hosts, ["https://api.example.com", "*.xn--bcher-kva.de"]);
-        for wrong in ["*", "*.com", "", "https://a.test/v1", "a.test,b.test", "me@a.test"] {
-            assert!(normal_hosts(&[wrong.to_owned()]).is_err(), "{wrong}");
+        for invalid in ["*", "*.com", "", "https://a.test/v1", "a.test,b.test", "me@a.test"] {
+            assert!(normalise_hosts(&[invalid.to_owned()]).is_err(), "{invalid}");
         }
     }
 }

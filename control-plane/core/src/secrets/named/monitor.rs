@@ -1,55 +1,55 @@
 //! Validates and substitutes the secret references in a monitor.
 
-use super::slots::{first_receiver, visit};
+use super::slots::{primary_destination, visit_reference_sites};
 use super::{
-    FilledSize, NamedSecrets, STAND_IN, hosts, is_reference, misplaced, names, referring, unfit,
+    SubstitutionSize, NamedSecrets, DUMMY_VALUE, hosts, is_reference, unsupported_reference_error, referenced_names, fields_with_references, invalid_value_error,
 };
 use crate::secrets::destination;
-use crate::secrets::places::PATH_KEY_BYTES;
+use crate::secrets::places::MIN_PATH_KEY_BYTES;
 use hyperverge_protocol::monitor::MonitorSpec;
 use hyperverge_protocol::problem::FieldProblem;
 use serde_json::json;
 use std::collections::BTreeSet;
 
 /// Returns a field path and lowercase secret name for each reference in `spec`.
-pub fn monitor_names(spec: &MonitorSpec) -> BTreeSet<(String, String)> {
-    let mut found = BTreeSet::new();
-    visit(&mut spec.clone(), |slot| {
-        found.extend(names(slot.text).map(|name| (slot.field.clone(), name)));
+pub fn monitor_references(spec: &MonitorSpec) -> BTreeSet<(String, String)> {
+    let mut references = BTreeSet::new();
+    visit_reference_sites(&mut spec.clone(), |site| {
+        references.extend(referenced_names(site.text).map(|name| (site.field.clone(), name)));
     });
-    found
+    references
 }
 
 /// Like [`MonitorSpec::check_with`], but for a specification that may contain secret references.
 ///
 /// A reference in an unsupported field is tolerated if `stored` already has a reference in that
 /// field.
-pub fn check_monitor(
+pub fn validate_monitor(
     spec: &MonitorSpec,
     stored: Option<&MonitorSpec>,
     problems: Vec<FieldProblem>,
 ) -> Vec<FieldProblem> {
-    let checked = with_stand_ins(spec);
-    let mut problems = checked.check_with(problems);
+    let substituted = with_dummy_values(spec);
+    let mut problems = substituted.check_with(problems);
     if spec.tls.key.as_deref().is_some_and(is_reference) {
         problems.retain(|problem| problem.field != "tls.key");
     }
 
-    let left =
-        |spec: MonitorSpec| referring(&json!(MonitorSpec { labels: Default::default(), ..spec }));
-    let mut fields = left(checked);
-    if let Some(known) = stored.filter(|_| !fields.is_empty()).map(with_stand_ins).map(left) {
-        fields.retain(|field| !known.contains(field));
+    let unsubstituted_fields =
+        |spec: MonitorSpec| fields_with_references(&json!(MonitorSpec { labels: Default::default(), ..spec }));
+    let mut fields = unsubstituted_fields(substituted);
+    if let Some(stored_fields) = stored.filter(|_| !fields.is_empty()).map(with_dummy_values).map(unsubstituted_fields) {
+        fields.retain(|field| !stored_fields.contains(field));
     }
 
     problems.retain(|problem| !fields.contains(&problem.field));
-    problems.extend(fields.iter().map(|field| misplaced(field)));
+    problems.extend(fields.iter().map(|field| unsupported_reference_error(field)));
     problems
 }
 
-fn with_stand_ins(spec: &MonitorSpec) -> MonitorSpec {
+fn with_dummy_values(spec: &MonitorSpec) -> MonitorSpec {
     let mut spec = spec.clone();
-    visit(&mut spec, |mut slot| slot.fill(|_| Some(STAND_IN.to_owned())));
+    visit_reference_sites(&mut spec, |mut site| site.substitute(|_| Some(DUMMY_VALUE.to_owned())));
     spec
 }
 
@@ -59,35 +59,35 @@ fn with_stand_ins(spec: &MonitorSpec) -> MonitorSpec {
 ///
 /// Returns an error for each field that would send a secret to a disallowed host, or that is
 /// invalid after substitution.
-pub fn fill_monitor(
+pub fn substitute_monitor_secrets(
     spec: &MonitorSpec,
     secrets: &NamedSecrets,
 ) -> Result<MonitorSpec, Vec<FieldProblem>> {
-    let (mut whole, mut problems) = (spec.clone(), Vec::new());
-    let mut size = FilledSize::default();
-    visit(&mut whole, |slot| size.add(&slot.field, slot.text, secrets));
+    let (mut substituted, mut problems) = (spec.clone(), Vec::new());
+    let mut size = SubstitutionSize::default();
+    visit_reference_sites(&mut substituted, |site| size.add(&site.field, site.text, secrets));
     size.check()?;
 
-    visit(&mut whole, |mut slot| {
-        let used: BTreeSet<String> = names(slot.text).collect();
-        let used = used.iter().filter_map(|name| secrets.get(name));
-        problems.extend(used.filter_map(|secret| secret.refusal(&slot.field, &slot.receiver)));
+    visit_reference_sites(&mut substituted, |mut site| {
+        let used_names: BTreeSet<String> = referenced_names(site.text).collect();
+        let used_secrets = used_names.iter().filter_map(|name| secrets.get(name));
+        problems.extend(used_secrets.filter_map(|secret| secret.check_destination(&site.field, &site.destination)));
 
         let is_short =
-            |name: String| secrets.get(&name).is_some_and(|it| it.value.len() < PATH_KEY_BYTES);
-        if names(slot.path()).any(is_short) {
+            |name: String| secrets.get(&name).is_some_and(|secret| secret.value.len() < MIN_PATH_KEY_BYTES);
+        if referenced_names(site.url_without_query()).any(is_short) {
             let rule = format!(
-                "needs a secret of at least {PATH_KEY_BYTES} bytes in its path, because results show shorter ones"
+                "needs a secret of at least {MIN_PATH_KEY_BYTES} bytes in its path, because results show shorter ones"
             );
-            problems.push(FieldProblem::new(&slot.field, rule));
+            problems.push(FieldProblem::new(&site.field, rule));
         }
-        slot.fill(|name| secrets.get(name).map(|secret| secret.value.clone()));
+        site.substitute(|name| secrets.get(name).map(|secret| secret.value.clone()));
     });
 
     if problems.is_empty() {
-        problems.extend(whole.check().iter().map(unfit));
+        problems.extend(substituted.check().iter().map(invalid_value_error));
     }
-    if problems.is_empty() { Ok(whole) } else { Err(problems) }
+    if problems.is_empty() { Ok(substituted) } else { Err(problems) }
 }
 
 /// Returns an error if saving `spec` requires an admin, because a secret or a token obtained with
@@ -95,23 +95,23 @@ pub fn fill_monitor(
 ///
 /// An editor may modify a monitor that an admin saved, provided that the way its secrets are sent
 /// doesn't change.
-pub fn needs_admin(
+pub fn admin_required_error(
     spec: &MonitorSpec,
     stored: Option<&MonitorSpec>,
     secrets: &NamedSecrets,
 ) -> Option<FieldProblem> {
-    let used =
-        |spec| monitor_names(spec).into_iter().map(|(_, name)| name).collect::<BTreeSet<_>>();
+    let used_names =
+        |spec| monitor_references(spec).into_iter().map(|(_, name)| name).collect::<BTreeSet<_>>();
     let is_approved = stored.is_some_and(|stored| {
-        destination::changed(spec, stored).is_none()
+        destination::first_changed_field(spec, stored).is_none()
             && host_headers(spec) == host_headers(stored)
-            && used(spec).is_subset(&used(stored))
+            && used_names(spec).is_subset(&used_names(stored))
     });
 
     let (name, field) = secrets.values().find_map(|secret| {
-        let is_foreign = |receiver: String| !hosts::allow(&secret.hosts, &receiver);
-        let steps = spec.flow.steps.iter().map(|step| step.address(&spec.target));
-        let ways = [
+        let is_disallowed = |destination: String| !hosts::is_allowed(&secret.hosts, &destination);
+        let step_urls = spec.flow.steps.iter().map(|step| step.address(&spec.target));
+        let leak_risks = [
             ("http.proxy", spec.http.proxy.is_some()),
             ("network.addresses", !spec.network.addresses.is_empty()),
             ("http.verify", !spec.http.verify),
@@ -119,10 +119,10 @@ pub fn needs_admin(
             ("tls.ca", spec.tls.ca.is_some()),
             ("tls.server_name", spec.tls.server_name.is_some()),
             ("http.headers.Host", !host_headers(spec).is_empty()),
-            ("target", is_foreign(first_receiver(spec))),
-            ("flow.steps", steps.into_iter().any(is_foreign)),
+            ("target", is_disallowed(primary_destination(spec))),
+            ("flow.steps", step_urls.into_iter().any(is_disallowed)),
         ];
-        ways.into_iter().find_map(|(field, is_open)| is_open.then_some((&secret.name, field)))
+        leak_risks.into_iter().find_map(|(field, applies)| applies.then_some((&secret.name, field)))
     })?;
 
     let rule = format!(

@@ -1,27 +1,27 @@
 //! Finds the fields of a monitor that may reference a named secret, and the destination of each
 //! field.
 
-use super::{filled, filled_url, is_reference};
-use crate::secrets::places::{self, Form};
+use super::{substitute, substitute_url, is_reference};
+use crate::secrets::places::{self, FieldFormat};
 use hyperverge_protocol::monitor::{Auth, HttpOptions, Kind, MonitorSpec, Step};
 use hyperverge_protocol::placeholders::{BodyFormat, url_encode};
 use hyperverge_protocol::redaction::is_non_sensitive_header;
 
 /// A string field that may contain secret references.
-pub(super) struct Slot<'a> {
+pub(super) struct ReferenceSite<'a> {
     pub(super) field: String,
     /// Where the field's value is sent, as a URL or `host:port`.
-    pub(super) receiver: String,
+    pub(super) destination: String,
     pub(super) text: &'a mut String,
-    form: Form,
-    body: BodyFormat,
+    format: FieldFormat,
+    body_format: BodyFormat,
 }
 
-impl Slot<'_> {
+impl ReferenceSite<'_> {
     /// Returns the part of a URL before the query, where check results only mask long secrets.
     /// Empty for fields that aren't URLs.
-    pub(super) fn path(&self) -> &str {
-        if self.form != Form::Url {
+    pub(super) fn url_without_query(&self) -> &str {
+        if self.format != FieldFormat::Url {
             return "";
         }
         self.text.split(['?', '#']).next().unwrap_or_default()
@@ -29,22 +29,22 @@ impl Slot<'_> {
 
     /// Replaces each reference for which `lookup` returns a value, escaping the value for this
     /// field's format.
-    pub(super) fn fill(&mut self, value: impl Fn(&str) -> Option<String>) {
+    pub(super) fn substitute(&mut self, lookup: impl Fn(&str) -> Option<String>) {
         let text = &*self.text;
-        *self.text = match self.form {
-            Form::Url => filled_url(text, value),
-            Form::Proxy => {
-                let (login, host) = text.split_at(text.rfind('@').unwrap_or(0));
-                filled(login, |name| value(name).as_deref().map(url_encode)) + host
+        *self.text = match self.format {
+            FieldFormat::Url => substitute_url(text, lookup),
+            FieldFormat::ProxyUrl => {
+                let (credentials, host) = text.split_at(text.rfind('@').unwrap_or(0));
+                substitute(credentials, |name| lookup(name).as_deref().map(url_encode)) + host
             }
-            _ if is_reference(text) => filled(text, value),
-            _ => filled(text, |name| value(name).map(|value| self.body.escape(&value))),
+            _ if is_reference(text) => substitute(text, lookup),
+            _ => substitute(text, |name| lookup(name).map(|value| self.body_format.escape(&value))),
         };
     }
 }
 
 /// Returns the first host that the monitor connects to.
-pub(super) fn first_receiver(spec: &MonitorSpec) -> String {
+pub(super) fn primary_destination(spec: &MonitorSpec) -> String {
     match spec.kind {
         Kind::Dns => spec.dns.server.clone().unwrap_or_default(),
         _ => spec.target.clone(),
@@ -52,23 +52,23 @@ pub(super) fn first_receiver(spec: &MonitorSpec) -> String {
 }
 
 /// Calls `visitor` for every field that may contain secret references.
-pub(super) fn visit(spec: &mut MonitorSpec, mut see: impl FnMut(Slot<'_>)) {
-    let (target, http) = (first_receiver(spec), spec.http.clone());
+pub(super) fn visit_reference_sites(spec: &mut MonitorSpec, mut visitor: impl FnMut(ReferenceSite<'_>)) {
+    let (target, http) = (primary_destination(spec), spec.http.clone());
     // Visit each step separately, because a step's name could mimic any field path.
     let mut steps = std::mem::take(&mut spec.flow.steps);
-    places::visit(spec, |field, form, text| {
+    places::visit_sensitive_fields(spec, |field, format, text| {
         let name = field.split_once('.').map_or("", |(_, name)| name).to_owned();
-        slot((field, &name), form, text, (&target, &http)).into_iter().for_each(&mut see);
+        reference_site((field, &name), format, text, (&target, &http)).into_iter().for_each(&mut visitor);
     });
 
     for (index, step) in steps.iter_mut().enumerate() {
         let (address, prefix) = (step.address(&target), format!("flow.steps[{}].", step.name));
         let (headers, body, auth) = (step.headers.clone(), step.body.clone(), step.auth.clone());
         let request = HttpOptions { headers, body, auth, ..HttpOptions::default() };
-        places::visit_steps(std::slice::from_mut(step), |field, form, text| {
+        places::visit_steps(std::slice::from_mut(step), |field, format, text| {
             let name = &field[prefix.len()..];
             let field = format!("flow.steps[{index}].{name}");
-            slot((field, name), form, text, (&address, &request)).into_iter().for_each(&mut see);
+            reference_site((field, name), format, text, (&address, &request)).into_iter().for_each(&mut visitor);
         });
     }
     spec.flow.steps = steps;
@@ -76,43 +76,43 @@ pub(super) fn visit(spec: &mut MonitorSpec, mut see: impl FnMut(Slot<'_>)) {
     for (index, step) in spec.tcp.steps.iter_mut().enumerate() {
         if let Step::Send(text) = step {
             let field = format!("tcp.steps[{index}].send");
-            slot((field, "send"), Form::Text, text, (&target, &http))
+            reference_site((field, "send"), FieldFormat::Text, text, (&target, &http))
                 .into_iter()
-                .for_each(&mut see);
+                .for_each(&mut visitor);
         }
     }
 }
 
 /// Builds the site for a field, where `name` is the field's path within its section. Returns `None`
 /// if check results could reveal the field's value.
-fn slot<'a>(
+fn reference_site<'a>(
     (field, name): (String, &str),
-    form: Form,
+    format: FieldFormat,
     text: &'a mut String,
     (address, request): (&str, &HttpOptions),
-) -> Option<Slot<'a>> {
+) -> Option<ReferenceSite<'a>> {
     let header = name.strip_prefix("headers.").or_else(|| name.strip_prefix("metadata."));
     // Exclude headers that agents also forward to redirect targets.
     if header.is_some_and(is_non_sensitive_header) {
         return None;
     }
 
-    let receiver = match (&request.auth, form) {
+    let destination = match (&request.auth, format) {
         (Some(Auth::Oauth2(client)), _) if name.starts_with("auth.oauth2.") => &client.token_url,
-        (_, Form::Proxy) => text.as_str(),
+        (_, FieldFormat::ProxyUrl) => text.as_str(),
         _ => address,
     };
 
     let is_json = text.starts_with(['{', '[']) && !text.starts_with("{{");
-    let declared =
+    let content_type =
         request.headers.iter().find(|(name, _)| name.eq_ignore_ascii_case("content-type"));
-    let body = match (name, declared, BodyFormat::detect(request)) {
-        ("body", Some((_, media)), _) if media.to_ascii_lowercase().contains("json") => {
+    let body_format = match (name, content_type, BodyFormat::detect(request)) {
+        ("body", Some((_, media_type)), _) if media_type.to_ascii_lowercase().contains("json") => {
             BodyFormat::Json
         }
-        ("body", _, form @ (BodyFormat::UrlEncoded | BodyFormat::Xml)) => form,
+        ("body", _, detected @ (BodyFormat::UrlEncoded | BodyFormat::Xml)) => detected,
         ("body", None, _) | ("send", ..) if is_json => BodyFormat::Json,
         _ => BodyFormat::Text,
     };
-    Some(Slot { field, receiver: receiver.to_owned(), text, form, body })
+    Some(ReferenceSite { field, destination: destination.to_owned(), text, format, body_format })
 }

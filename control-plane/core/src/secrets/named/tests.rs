@@ -3,7 +3,7 @@ use crate::secrets::{redact, restore};
 use hyperverge_protocol::monitor::MonitorSpec;
 use serde_json::{Value, json};
 
-fn monitor(fields: Value) -> MonitorSpec {
+fn monitor_with(fields: Value) -> MonitorSpec {
     let mut spec = json!({ "name": "a", "target": "https://api.test/" });
     for (name, value) in fields.as_object().into_iter().flatten() {
         spec[name] = value.clone();
@@ -11,19 +11,19 @@ fn monitor(fields: Value) -> MonitorSpec {
     serde_json::from_value(spec).expect("a monitor")
 }
 
-fn secret(value: &str, hosts: &[&str]) -> NamedSecrets {
+fn single_secret(value: &str, hosts: &[&str]) -> NamedSecrets {
     let hosts = hosts.iter().map(ToString::to_string).collect();
     [("key".to_owned(), NamedSecret { name: "KEY".into(), hosts, value: value.into() })].into()
 }
 
-fn flow(steps: Value) -> Value {
+fn flow_fields(steps: Value) -> Value {
     json!({ "kind": "flow", "flow": { "steps": steps } })
 }
 
 /// Returns test cases of monitor fields, the JSON pointer to the reference, and the expected value
 /// after substitution.
-fn places() -> Vec<(Value, &'static str, &'static str)> {
-    let (key, form) =
+fn substitution_cases() -> Vec<(Value, &'static str, &'static str)> {
+    let (reference, form_headers) =
         ("{{secret.KEY}}", json!({ "Content-Type": "application/x-www-form-urlencoded" }));
     let post = |headers: &Value, body: &str| json!({ "http": { "method": "POST", "headers": headers, "body": body } });
     vec![
@@ -47,7 +47,7 @@ fn places() -> Vec<(Value, &'static str, &'static str)> {
             "/http/body",
             r#"{"password":"a&\"b"}"#,
         ),
-        (post(&form, "u=1&password={{secret.KEY}}"), "/http/body", "u=1&password=a%26%22b"),
+        (post(&form_headers, "u=1&password={{secret.KEY}}"), "/http/body", "u=1&password=a%26%22b"),
         (
             post(&json!({ "content-type": "application/json" }), "\"{{secret.KEY}}\""),
             "/http/body",
@@ -58,14 +58,14 @@ fn places() -> Vec<(Value, &'static str, &'static str)> {
             "/http/body",
             "[a] b=a&\"b",
         ),
-        (post(&json!({}), key), "/http/body", "a&\"b"),
+        (post(&json!({}), reference), "/http/body", "a&\"b"),
         (
             json!({ "http": { "proxy": "http://me:{{secret.KEY}}@api.test:3128" } }),
             "/http/proxy",
             "http://me:a%26%22b@api.test:3128",
         ),
         (
-            json!({ "kind": "redis", "target": "api.test:6379", "login": { "password": key } }),
+            json!({ "kind": "redis", "target": "api.test:6379", "login": { "password": reference } }),
             "/login/password",
             "a&\"b",
         ),
@@ -75,19 +75,19 @@ fn places() -> Vec<(Value, &'static str, &'static str)> {
             "AUTH a&\"b\r\n",
         ),
         (
-            flow(json!([{ "name": "a", "path": "/{{uuid}}?key={{secret.KEY}}" }])),
+            flow_fields(json!([{ "name": "a", "path": "/{{uuid}}?key={{secret.KEY}}" }])),
             "/flow/steps/0/path",
             "/{{uuid}}?key=a%26%22b",
         ),
         (
-            flow(
-                json!([{ "name": "a", "path": "/", "auth": { "basic": { "username": "a", "password": key } } }]),
+            flow_fields(
+                json!([{ "name": "a", "path": "/", "auth": { "basic": { "username": "a", "password": reference } } }]),
             ),
             "/flow/steps/0/auth/basic/password",
             "a&\"b",
         ),
         (
-            flow(json!([{ "name": "a", "path": "/", "headers": { "X-Key": key } }])),
+            flow_fields(json!([{ "name": "a", "path": "/", "headers": { "X-Key": reference } }])),
             "/flow/steps/0/headers/X-Key",
             "a&\"b",
         ),
@@ -95,34 +95,34 @@ fn places() -> Vec<(Value, &'static str, &'static str)> {
 }
 
 #[test]
-fn value_is_escaped_for_its_place() {
-    for (fields, pointer, expected) in places() {
-        let spec = monitor(fields);
-        assert_eq!(check_monitor(&spec, None, Vec::new()), [], "{pointer}");
-        let whole = fill_monitor(&spec, &secret("a&\"b", &["api.test"])).expect(pointer);
-        assert_eq!(json!(whole).pointer(pointer), Some(&json!(expected)));
+fn substituted_value_is_escaped_for_field_format() {
+    for (fields, pointer, expected) in substitution_cases() {
+        let spec = monitor_with(fields);
+        assert_eq!(validate_monitor(&spec, None, Vec::new()), [], "{pointer}");
+        let substituted = substitute_monitor_secrets(&spec, &single_secret("a&\"b", &["api.test"])).expect(pointer);
+        assert_eq!(json!(substituted).pointer(pointer), Some(&json!(expected)));
     }
 }
 
 #[test]
-fn reference_stays_readable_and_goes_to_no_other_host() {
-    for (fields, pointer, _) in places() {
-        let spec = monitor(fields);
+fn references_survive_redaction_and_enforce_allowed_hosts() {
+    for (fields, pointer, _) in substitution_cases() {
+        let spec = monitor_with(fields);
         assert_eq!(json!(redact(&spec)).pointer(pointer), json!(spec).pointer(pointer));
         assert_eq!(restore(spec.clone(), None).as_ref(), Ok(&spec));
-        let refused = fill_monitor(&spec, &secret("a", &["other.test"])).expect_err(pointer);
-        assert!(refused[0].rule.contains("KEY to another host"), "{refused:?}");
+        let errors = substitute_monitor_secrets(&spec, &single_secret("a", &["other.test"])).expect_err(pointer);
+        assert!(errors[0].rule.contains("KEY to another host"), "{errors:?}");
     }
 }
 
 #[test]
-fn text_beside_a_reference_is_hidden() {
-    let spec = monitor(json!({ "http": { "auth": { "bearer": "hunter2:{{secret.KEY}}" } } }));
+fn literal_text_next_to_reference_is_redacted() {
+    let spec = monitor_with(json!({ "http": { "auth": { "bearer": "hunter2:{{secret.KEY}}" } } }));
     assert_eq!(json!(redact(&spec))["http"]["auth"]["bearer"], MARKER);
 }
 
 #[test]
-fn reference_is_refused_where_results_would_show_it() {
+fn reference_rejected_in_fields_visible_in_results() {
     for (fields, field) in [
         (json!({ "target": "https://{{secret.KEY}}.api.test/" }), "target"),
         (
@@ -131,34 +131,34 @@ fn reference_is_refused_where_results_would_show_it() {
         ),
         (json!({ "assert": ["response.status == 200 || 'a' == '{{secret.KEY}}'"] }), "assert[0]"),
     ] {
-        let spec = monitor(fields);
-        assert_eq!(check_monitor(&spec, None, Vec::new()), [misplaced(field)]);
+        let spec = monitor_with(fields);
+        assert_eq!(validate_monitor(&spec, None, Vec::new()), [unsupported_reference_error(field)]);
     }
 }
 
 #[test]
-fn error_never_quotes_the_value() {
-    let spec = monitor(flow(json!([{ "name": "a", "path": "/", "body": "{{{{secret.KEY}}}}" }])));
-    let refused = fill_monitor(&spec, &secret("hunter2", &["api.test"])).expect_err("refused");
-    assert!(!format!("{refused:?}").contains("hunter2"), "{refused:?}");
+fn errors_never_contain_secret_value() {
+    let spec = monitor_with(flow_fields(json!([{ "name": "a", "path": "/", "body": "{{{{secret.KEY}}}}" }])));
+    let errors = substitute_monitor_secrets(&spec, &single_secret("hunter2", &["api.test"])).expect_err("refused");
+    assert!(!format!("{errors:?}").contains("hunter2"), "{errors:?}");
 }
 
 #[test]
-fn step_cannot_borrow_the_host_of_another() {
-    let spec = monitor(flow(json!([
+fn crafted_step_name_cannot_bypass_host_check() {
+    let spec = monitor_with(flow_fields(json!([
         { "name": "a", "path": "/" },
         { "name": "a].x", "url": "https://other.test/", "body": "{{secret.KEY}}" },
     ])));
-    let refused = fill_monitor(&spec, &secret("a", &["api.test"])).expect_err("refused");
-    assert_eq!(refused[0].field, "flow.steps[1].body");
+    let errors = substitute_monitor_secrets(&spec, &single_secret("a", &["api.test"])).expect_err("refused");
+    assert_eq!(errors[0].field, "flow.steps[1].body");
 }
 
 #[test]
-fn only_admins_open_another_way() {
-    let (auth, secrets) = (json!({ "bearer": "{{secret.KEY}}" }), secret("a", &["api.test"]));
+fn options_that_could_leak_secret_require_admin() {
+    let (auth, secrets) = (json!({ "bearer": "{{secret.KEY}}" }), single_secret("a", &["api.test"]));
     let client = json!({ "oauth2": { "token_url": "https://api.test/token", "client_id": "a", "client_secret": "{{secret.KEY}}" } });
-    let plain = monitor(json!({ "http": { "auth": auth } }));
-    assert_eq!(needs_admin(&plain, None, &secrets), None);
+    let plain = monitor_with(json!({ "http": { "auth": auth } }));
+    assert_eq!(admin_required_error(&plain, None, &secrets), None);
     for (fields, field) in [
         (json!({ "http": { "auth": auth, "proxy": "http://proxy.test:1" } }), "http.proxy"),
         (json!({ "http": { "auth": auth, "verify": false } }), "http.verify"),
@@ -173,31 +173,31 @@ fn only_admins_open_another_way() {
         ),
         (json!({ "http": { "auth": client }, "target": "https://other.test/" }), "target"),
         (
-            flow(
+            flow_fields(
                 json!([{ "name": "a", "path": "/", "auth": auth }, { "name": "b", "url": "https://other.test/" }]),
             ),
             "flow.steps",
         ),
     ] {
-        let spec = monitor(fields);
-        let refusal = needs_admin(&spec, Some(&plain), &secrets);
-        assert_eq!(refusal.map(|problem| problem.field).as_deref(), Some(field));
+        let spec = monitor_with(fields);
+        let error = admin_required_error(&spec, Some(&plain), &secrets);
+        assert_eq!(error.map(|problem| problem.field).as_deref(), Some(field));
         let renamed = MonitorSpec { name: "b".into(), ..spec.clone() };
-        assert_eq!(needs_admin(&renamed, Some(&spec), &secrets), None, "{field}");
+        assert_eq!(admin_required_error(&renamed, Some(&spec), &secrets), None, "{field}");
     }
 }
 
 #[test]
-fn value_loses_its_line_end() {
-    assert_eq!(normal_value("\u{feff} a b \r\n").as_deref(), Ok(" a b "));
-    for wrong in ["", "\n", "a{{b}}", MARKER, &"a".repeat(VALUE_BYTES + 1)] {
-        assert!(normal_value(wrong).is_err());
+fn normalise_value_strips_newline_and_rejects_invalid() {
+    assert_eq!(normalise_value("\u{feff} a b \r\n").as_deref(), Ok(" a b "));
+    for invalid in ["", "\n", "a{{b}}", MARKER, &"a".repeat(MAX_VALUE_BYTES + 1)] {
+        assert!(normalise_value(invalid).is_err());
     }
 }
 
 #[test]
-fn path_takes_only_a_value_that_results_hide() {
-    let spec = monitor(json!({ "target": "https://api.test/{{secret.KEY}}/status" }));
-    let fits = |bytes| fill_monitor(&spec, &secret(&"a".repeat(bytes), &["api.test"])).is_ok();
-    assert_eq!([15, 16].map(fits), [false, true]);
+fn secret_in_url_path_requires_minimum_length() {
+    let spec = monitor_with(json!({ "target": "https://api.test/{{secret.KEY}}/status" }));
+    let is_accepted = |bytes| substitute_monitor_secrets(&spec, &single_secret(&"a".repeat(bytes), &["api.test"])).is_ok();
+    assert_eq!([15, 16].map(is_accepted), [false, true]);
 }

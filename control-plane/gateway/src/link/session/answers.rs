@@ -3,7 +3,7 @@
 use super::Session;
 use hyperverge_control_base::telemetry;
 use hyperverge_control_core::ids::{Id, TraceId, TrialId};
-use hyperverge_control_core::trace::Path;
+use hyperverge_control_core::trace::NetworkPath;
 use hyperverge_control_store::{StoreError, traces, trials};
 use hyperverge_logging::warn;
 use hyperverge_protocol::redaction::redact_row;
@@ -35,7 +35,7 @@ impl Session<'_> {
     pub(super) async fn traced(&mut self, answer: TraceAnswer) {
         let (agent, shared) = (&self.admitted.agent, &self.gateway.shared);
         let Ok(id) = TraceId::from_slice(&answer.trace_id) else { return };
-        let path = Path::from_wire(&answer);
+        let path = NetworkPath::from_wire(&answer);
         let kept = async {
             let mut tx = shared.store.begin().await?;
             traces::answer(&mut tx, agent.organisation_id, &agent.id, id, &path).await?;

@@ -1,7 +1,7 @@
 //! Tests that replaying stored results reproduces the decisions made during ingest.
 
 use crate::ingest::fleet::{Fleet, row};
-use hyperverge_control_core::backtest::{Difference, Question, Report, count};
+use hyperverge_control_core::backtest::{Difference, BacktestParams, Report, count_differences};
 use hyperverge_control_core::ids::MonitorId;
 use hyperverge_control_core::time::{TimeDelta, Timestamp};
 use hyperverge_control_services::backtest::backtest;
@@ -67,15 +67,15 @@ pub(crate) async fn story(fleet: &mut Fleet, monitor: MonitorId, seed: u64) {
     }
 }
 
-async fn question(fleet: &Fleet, monitor: MonitorId) -> Question {
+async fn question(fleet: &Fleet, monitor: MonitorId) -> BacktestParams {
     let mut tx = fleet.shared.store.read().await.unwrap();
     let present = monitors::get(&mut tx, fleet.organisation, monitor).await.unwrap().unwrap().spec;
     let until = tx.now().await.unwrap();
     let (proposed, from) = (present.clone(), until - TimeDelta::from_mins(10));
-    Question { proposed, present, from, until, group_wait_ms: TimeDelta::ZERO }
+    BacktestParams { proposed, current: present, from, until, group_wait: TimeDelta::ZERO }
 }
 
-async fn ask(fleet: &Fleet, monitor: MonitorId, question: Question) -> Report {
+async fn ask(fleet: &Fleet, monitor: MonitorId, question: BacktestParams) -> Report {
     let tx = fleet.shared.store.read().await.unwrap();
     backtest(tx, fleet.organisation, monitor, question).await.unwrap()
 }
@@ -95,7 +95,7 @@ async fn the_present_policy_finds_the_incidents_that_were_opened() {
         for monitor in monitors {
             let report = ask(&fleet, monitor, question(&fleet, monitor).await).await;
             let opened = incidents_of(&fleet, monitor).await;
-            assert_eq!(report.present, report.proposed);
+            assert_eq!(report.current, report.proposed);
 
             // Compare verdicts only once resolved: an outage always reports its worst verdict, but
             // an open incident doesn't.
@@ -104,7 +104,7 @@ async fn the_present_policy_finds_the_incidents_that_were_opened() {
                 (incident.opened_at, incident.resolved_at, worst, incident.cause.clone())
             };
             let again: Vec<_> = report
-                .present
+                .current
                 .iter()
                 .map(|outage| {
                     let worst = outage.resolved_at.map(|_| outage.verdict);
@@ -115,13 +115,13 @@ async fn the_present_policy_finds_the_incidents_that_were_opened() {
 
             // The stored incidents yield the same outages, except that this test sends no
             // notifications.
-            for (sent, present) in report.sent.iter().zip(&report.present) {
+            for (sent, present) in report.actual.iter().zip(&report.current) {
                 assert_eq!(sent.first_failed_at, present.first_failed_at);
                 assert_eq!((sent.scope, &sent.regions), (present.scope, &present.regions));
-                assert!(sent.pages.is_empty());
+                assert!(sent.notifications.is_empty());
             }
-            let paged = report.present.iter().filter(|outage| outage.paged_at().is_some()).count();
-            assert_eq!(count(&report.against_sent, Difference::New), paged);
+            let paged = report.current.iter().filter(|outage| outage.first_notified_at().is_some()).count();
+            assert_eq!(count_differences(&report.compared_to_actual, Difference::New), paged);
             found += opened.len();
         }
         assert!(found >= 2, "the stories hold only {found} incidents");
@@ -149,13 +149,13 @@ async fn another_policy_is_answered_from_the_same_rows() {
         question.proposed.policy.fail_after = 4;
         let report = ask(&fleet, monitor, question).await;
 
-        assert_eq!(report.read.results, 33);
+        assert_eq!(report.input_stats.results, 33);
         assert!(report.proposed.is_empty(), "{report:?}");
         assert_eq!(
-            report.present[0].first_failed_at,
+            report.current[0].first_failed_at,
             Timestamp::from_millis((first + 4) * 1_000 + 1)
         );
-        assert_eq!(count(&report.against_present, Difference::Missed), 1);
+        assert_eq!(count_differences(&report.compared_to_current, Difference::Missed), 1);
     })
     .await;
 }

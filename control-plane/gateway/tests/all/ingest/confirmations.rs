@@ -3,10 +3,10 @@
 
 use crate::ingest::fleet::{Fleet, row};
 use bytes::Bytes;
-use hyperverge_control_core::correlation::confirmation::{PER_HOST, PER_ORIGIN};
+use hyperverge_control_core::correlation::confirmation::{MAX_PER_HOST, MAX_PER_AGENT};
 use hyperverge_control_core::correlation::{Scope, Verdict};
 use hyperverge_control_core::ids::{ConfirmationId, MonitorId};
-use hyperverge_control_core::incident::{Ending, IncidentState};
+use hyperverge_control_core::incident::{ClosureReason, IncidentState};
 use hyperverge_control_core::time::Timestamp;
 use hyperverge_control_gateway::ingest::ingest;
 use hyperverge_control_scheduler as tasks;
@@ -237,15 +237,15 @@ async fn a_broken_vantage_and_a_broken_host_ask_for_a_few() {
         }
 
         fleet.report(1, all(&of_one_host, slot + 1, Outcome::Fail)).await;
-        assert_eq!(fleet.count(CONFIRMATIONS).await, i64::from(PER_HOST));
+        assert_eq!(fleet.count(CONFIRMATIONS).await, i64::from(MAX_PER_HOST));
 
         // The per-agent cap applies across multiple batches.
         fleet.report(0, all(&monitors[..60], slot + 1, Outcome::Fail)).await;
         fleet.report(0, all(&monitors[60..], slot + 1, Outcome::Fail)).await;
-        assert_eq!(fleet.count(CONFIRMATIONS).await, i64::from(PER_HOST + PER_ORIGIN));
+        assert_eq!(fleet.count(CONFIRMATIONS).await, i64::from(MAX_PER_HOST + MAX_PER_AGENT));
         let kept = &fleet.shared.metrics.bursts_kept_back_total;
-        assert_eq!(kept.with_label_values(&["host_cap"]).get(), 20 - u64::from(PER_HOST));
-        assert_eq!(kept.with_label_values(&["origin_cap"]).get(), 120 - u64::from(PER_ORIGIN));
+        assert_eq!(kept.with_label_values(&["host_cap"]).get(), 20 - u64::from(MAX_PER_HOST));
+        assert_eq!(kept.with_label_values(&["origin_cap"]).get(), 120 - u64::from(MAX_PER_AGENT));
         assert_eq!(fleet.count("SELECT COUNT(*) AS n FROM incidents WHERE paged").await, 0);
     })
     .await;
@@ -285,7 +285,7 @@ async fn confirmation_ends_with_its_time_or_its_monitor() {
         let mut tx = fleet.shared.store.begin().await.unwrap();
         let now = tx.now().await.unwrap();
         let spec = monitors::get(&mut tx, fleet.organisation, shop).await.unwrap().unwrap().spec;
-        let ending = Ending::Disabled;
+        let ending = ClosureReason::Disabled;
         evaluation::end(&mut tx, fleet.organisation, shop, &spec, ending, now).await.unwrap();
         tx.commit().await.unwrap();
         assert_eq!(asked(&fleet, shop).await[0].outcome.as_deref(), Some("ended"));
@@ -372,7 +372,7 @@ async fn replicas_that_ask_at_once_keep_within_the_caps_together() {
             }
 
             sending.join_all().await;
-            let all = (round + 1) * i64::from(PER_HOST);
+            let all = (round + 1) * i64::from(MAX_PER_HOST);
             assert_eq!(fleet.count(CONFIRMATIONS).await, all, "round {round}");
         }
         stop.cancel();

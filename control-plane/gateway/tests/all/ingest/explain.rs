@@ -4,7 +4,7 @@ use crate::ingest::backtest::{story, tick};
 use crate::ingest::confirmations;
 use crate::ingest::fleet::{Fleet, row};
 use hyperverge_control_api::Timestamp as ApiTimestamp;
-use hyperverge_control_core::explain::asked;
+use hyperverge_control_core::explain::stored_planner_input;
 use hyperverge_control_core::history::{Replay, ReplayPolicy};
 use hyperverge_control_core::ids::MonitorId;
 use hyperverge_control_core::people::Role;
@@ -145,14 +145,14 @@ async fn what_is_rebuilt_is_what_was_decided() {
                     .await
                     .unwrap();
                 for event in events {
-                    let input = asked(&event.evidence).unwrap();
+                    let input = stored_planner_input(&event.evidence).unwrap();
                     let depth = Depth { results: 10_000, ranges: 1_000, messages: true };
                     let (_, past, _) =
                         history::moment(&mut tx, organisation_id, monitor, event.at, depth)
                             .await
                             .unwrap();
-                    let mut replay = Replay::new(&past, ReplayPolicy::AsThen);
-                    replay.go_through(event.at);
+                    let mut replay = Replay::new(&past, ReplayPolicy::Historical);
+                    replay.run_until(event.at);
                     assert_eq!(replay.evaluation().unwrap(), input.evaluation, "{}", event.summary);
                     compared += 1;
                 }

@@ -152,7 +152,7 @@ async fn repeated_failures_count_as_in_an_evaluation() {
 
                 let mut tx = fleet.shared.store.read().await.unwrap();
                 let both = states::watched(&mut tx, fleet.organisation, &pair).await.unwrap();
-                assert_eq!((&both[0].seats, &both[0].recent), (&both[1].seats, &both[1].recent));
+                assert_eq!((&both[0].regions, &both[0].recent_checks), (&both[1].regions, &both[1].recent_checks));
                 let (marked, evaluated) = (fleet.state(pair[0]).await, fleet.state(pair[1]).await);
                 assert_eq!((marked.verdict, marked.scope), (evaluated.verdict, evaluated.scope));
             }

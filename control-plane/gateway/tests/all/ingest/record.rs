@@ -4,9 +4,9 @@ use crate::ingest::fleet::{Fleet, row};
 use hyperverge_control_base::clock;
 use hyperverge_control_core::correlation::Verdict;
 use hyperverge_control_core::ids::{BootId, MonitorId, ProcessId};
-use hyperverge_control_core::incident::Ending;
+use hyperverge_control_core::incident::ClosureReason;
 use hyperverge_control_core::notification::NoticeKind;
-use hyperverge_control_core::results::Boot;
+use hyperverge_control_core::results::HostBoot;
 use hyperverge_control_core::time::{TimeDelta, Timestamp, TimestampMicros};
 use hyperverge_control_core::uptime::{TimeSpent, Timeline};
 use hyperverge_control_scheduler as tasks;
@@ -57,7 +57,7 @@ pub(super) async fn spent(fleet: &Fleet, monitor: MonitorId) -> TimeSpent {
     let start = Timestamp::from_secs(fleet.slot) + TimeDelta::MILLISECOND;
     let range = start..start + TimeDelta::from_secs(90);
     let changes = uptime::changes(&mut tx, fleet.organisation, vec![monitor], &range).await;
-    Timeline::of(&changes.unwrap().remove(&monitor).unwrap_or_default()).spent(range)
+    Timeline::from_verdicts(&changes.unwrap().remove(&monitor).unwrap_or_default()).time_spent(range)
 }
 
 async fn waiting(fleet: &Fleet) -> Vec<(NoticeKind, bool)> {
@@ -163,7 +163,7 @@ async fn end_of_a_paused_outage_waits_for_late_results() {
         let now = tx.now().await.unwrap();
         let spec = MonitorSpec::from_json(br#"{"name": "shop", "target": "https://example.com/"}"#);
         let spec = spec.unwrap();
-        evaluation::end(&mut tx, fleet.organisation, monitor, &spec, Ending::Disabled, now)
+        evaluation::end(&mut tx, fleet.organisation, monitor, &spec, ClosureReason::Disabled, now)
             .await
             .unwrap();
         tx.commit().await.unwrap();
@@ -182,7 +182,7 @@ async fn late_results_correct_the_incident_of_a_deleted_monitor() {
             (fleet.organisation, fleet.shared.store.begin().await.unwrap());
         let now = tx.now().await.unwrap();
         let stored = monitors::get(&mut tx, organisation, monitor).await.unwrap().unwrap();
-        evaluation::end(&mut tx, organisation, monitor, &stored.spec, Ending::Deleted, now)
+        evaluation::end(&mut tx, organisation, monitor, &stored.spec, ClosureReason::Deleted, now)
             .await
             .unwrap();
         monitors::delete(&mut tx, organisation, &stored, now).await.unwrap();
@@ -413,9 +413,9 @@ async fn outage_after_a_reboot_is_dated_by_the_next_session() {
         let (monitor, outage) = (fleet.monitor("shop").await, 20..50);
         all_report(&mut fleet, monitor, 0..10, &outage).await;
 
-        let boot = Boot {
+        let boot = HostBoot {
             id: BootId::from_uuid(Uuid::from_bytes([1; 16])),
-            at: Timestamp::from_millis(fleet.slot * 1_000 + 300),
+            booted_at: Timestamp::from_millis(fleet.slot * 1_000 + 300),
         };
         fleet.probes[0].source.boot = Some(boot);
         let outcome = |second| if outage.contains(&second) { Outcome::Fail } else { Outcome::Ok };
@@ -427,7 +427,7 @@ async fn outage_after_a_reboot_is_dated_by_the_next_session() {
         compute(&fleet).await;
         assert_eq!(spent(&fleet, monitor).await.down, TimeDelta::from_secs(30));
         let [incident] = &fleet.incidents().await[..] else { panic!("one incident") };
-        assert_eq!(incident.started_at, boot.at + TimeDelta::from_millis(20_001));
+        assert_eq!(incident.started_at, boot.booted_at + TimeDelta::from_millis(20_001));
     })
     .await;
 }

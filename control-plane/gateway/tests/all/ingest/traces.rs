@@ -2,7 +2,7 @@
 
 use crate::ingest::fleet::{Fleet, row};
 use hyperverge_control_core::ids::TraceId;
-use hyperverge_control_core::trace::Path;
+use hyperverge_control_core::trace::NetworkPath;
 use hyperverge_control_scheduler::traces::{Examined, round};
 use hyperverge_control_store::traces;
 use hyperverge_protocol::wire::{Outcome, ResultRow};
@@ -42,7 +42,7 @@ async fn incidents_of_one_address_share_one_trace_and_old_agents_get_no_order() 
         assert_eq!(orders.len(), 2);
         assert!(orders.iter().all(|order| order.agent_id != agents[2]));
 
-        let path = Path::not_traced("no");
+        let path = NetworkPath::not_traced("no");
         // One agent responds to both orders, but only the first order belongs to it.
         for order in &orders {
             let agent = &orders[0].agent_id;

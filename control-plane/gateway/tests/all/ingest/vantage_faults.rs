@@ -3,7 +3,7 @@
 use crate::ingest::backtest::tick;
 use crate::ingest::fleet::{Fleet, row};
 use hyperverge_control_base::clock;
-use hyperverge_control_core::backtest::Question;
+use hyperverge_control_core::backtest::BacktestParams;
 use hyperverge_control_core::correlation::{Evaluation, RegionState, Verdict};
 use hyperverge_control_core::history::{Replay, ReplayPolicy};
 use hyperverge_control_core::ids::{MonitorId, ProcessId};
@@ -118,7 +118,7 @@ impl Broken {
         let now = tx.now().await.unwrap();
         let organisation = self.fleet.organisation;
         for monitor in states::watched(&mut tx, organisation, &self.monitors).await.unwrap() {
-            self.seen.push((now, monitor.monitor_id, monitor.vote(now, Verdict::Up)));
+            self.seen.push((now, monitor.monitor_id, monitor.compute_verdict(now, Verdict::Up)));
         }
         drop(tx);
         tick(&self.fleet).await;
@@ -164,8 +164,8 @@ async fn what_is_rebuilt_knows_whom_nobody_believed() {
             let depth = Depth { results: 10_000, ranges: 1_000, messages: true };
             let (_, past, _) =
                 history::moment(&mut tx, organisation_id, *monitor, *at, depth).await.unwrap();
-            let mut replay = Replay::new(&past, ReplayPolicy::AsThen);
-            replay.go_through(*at);
+            let mut replay = Replay::new(&past, ReplayPolicy::Historical);
+            replay.run_until(*at);
             assert_eq!(replay.evaluation().as_ref(), Some(stood));
         }
         drop(tx);
@@ -174,9 +174,9 @@ async fn what_is_rebuilt_knows_whom_nobody_believed() {
             let tx = broken.fleet.shared.store.read().await.unwrap();
             let report = backtest(tx, organisation_id, monitor, broken.question(monitor).await);
             let report = report.await.unwrap();
-            assert_eq!(report.present.len(), 1, "withdrawn with the votes: {:?}", report.present);
-            assert!(report.present.iter().all(|outage| outage.pages.is_empty()), "{report:?}");
-            assert_eq!(report.present[0].resolved_at, report.sent[0].resolved_at);
+            assert_eq!(report.current.len(), 1, "withdrawn with the votes: {:?}", report.current);
+            assert!(report.current.iter().all(|outage| outage.notifications.is_empty()), "{report:?}");
+            assert_eq!(report.current[0].resolved_at, report.actual[0].resolved_at);
         }
     })
     .await;
@@ -185,13 +185,13 @@ async fn what_is_rebuilt_knows_whom_nobody_believed() {
 impl Broken {
     /// Builds a backtest of the current policy that runs long enough for all delayed notifications
     /// to be due.
-    async fn question(&self, monitor: MonitorId) -> Question {
+    async fn question(&self, monitor: MonitorId) -> BacktestParams {
         let mut tx = self.fleet.shared.store.read().await.unwrap();
         let organisation = self.fleet.organisation;
         let known = monitors::get(&mut tx, organisation, monitor).await.unwrap().unwrap();
         let now = tx.now().await.unwrap();
         let (proposed, present) = (known.spec.clone(), known.spec);
         let (from, until) = (now - TimeDelta::from_mins(10), now + TimeDelta::from_mins(1));
-        Question { proposed, present, from, until, group_wait_ms: TimeDelta::from_secs(10) }
+        BacktestParams { proposed, current: present, from, until, group_wait: TimeDelta::from_secs(10) }
     }
 }

@@ -2,7 +2,7 @@
 
 use crate::ingest::fleet::{Fleet, row};
 use crate::ingest::record::{compute, report, spent};
-use hyperverge_control_core::correlation::{NoVote, Verdict};
+use hyperverge_control_core::correlation::{VoteExclusion, Verdict};
 use hyperverge_control_core::ids::MonitorId;
 use hyperverge_control_core::time::TimeDelta;
 use hyperverge_control_store::agents::{self, AgentState};
@@ -10,7 +10,7 @@ use hyperverge_control_store::states;
 use hyperverge_protocol::wire::Outcome;
 use hyperverge_test_servers::back_ends::on_both;
 
-async fn no_votes(fleet: &Fleet, monitor: MonitorId) -> Vec<Option<NoVote>> {
+async fn no_votes(fleet: &Fleet, monitor: MonitorId) -> Vec<Option<VoteExclusion>> {
     let mut tx = fleet.shared.store.read().await.unwrap();
     let now = tx.now().await.unwrap();
     let seen = states::monitor_regions(&mut tx, fleet.organisation, monitor, now).await.unwrap();
@@ -32,7 +32,7 @@ async fn region_that_never_could_check_has_no_vote() {
         assert_eq!(fleet.state(monitor).await.verdict, Verdict::Unknown);
 
         refuse(&mut fleet, monitor, 0..99).await;
-        assert_eq!(no_votes(&fleet, monitor).await, [None, Some(NoVote::NeverAble)]);
+        assert_eq!(no_votes(&fleet, monitor).await, [None, Some(VoteExclusion::NeverAble)]);
         assert_eq!(
             fleet.incidents().await[0].summary,
             "shop is down in 1 of 1 regions: connection refused"
@@ -62,7 +62,7 @@ async fn region_that_loses_its_ability_keeps_its_vote_until_it_is_revoked() {
             .unwrap();
         tx.commit().await.unwrap();
         report(&mut fleet, (0, monitor), 30..31, &(20..99)).await;
-        assert_eq!(no_votes(&fleet, monitor).await, [None, Some(NoVote::Revoked)]);
+        assert_eq!(no_votes(&fleet, monitor).await, [None, Some(VoteExclusion::Revoked)]);
         assert_eq!(fleet.state(monitor).await.verdict, Verdict::Down);
 
         fleet.enrol_beside(1, 9).await;

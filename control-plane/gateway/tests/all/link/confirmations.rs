@@ -23,8 +23,8 @@ async fn order(site: &Site, agents: &[&FakeAgent]) -> ConfirmationId {
         region_id: clock::new_id(),
         agent_id: agents[0].id(),
         host: "example.com".into(),
-        failures: 2,
-        asked_at: now,
+        max_failures: 2,
+        requested_at: now,
         expires_at: now + TimeDelta::from_mins(1),
     };
     let regions: Vec<_> = agents.iter().map(|agent| (clock::new_id(), agent.id())).collect();

@@ -24,7 +24,7 @@ impl Alerts {
         }
 
         let (alert, is_critical) = (self.0.entry(key).or_default(), notice.severity == "critical");
-        let has_news = notice.group.as_ref().map_or(0, |group| group.news_count) > 0;
+        let has_news = notice.group.as_ref().map_or(0, |group| group.new_member_count) > 0;
         let is_raised = is_critical && !alert.is_critical;
         alert.names.extend(
             notice
@@ -47,13 +47,13 @@ pub(super) fn is_true(notice: &Notice, down: &BTreeSet<String>) -> bool {
     let is_end = notice.kind == NoticeKind::Resolved;
     let Some(group) = &notice.group else {
         return if is_end {
-            notice.resolved_at_ms.is_some()
+            notice.resolved_at.is_some()
         } else {
             down.contains(&notice.subject.name)
         };
     };
 
-    let failing: Vec<_> = group.details.iter().filter(|it| it.resolved_at_ms.is_none()).collect();
+    let failing: Vec<_> = group.details.iter().filter(|it| it.resolved_at.is_none()).collect();
     let counted = match group.title.split(' ').next().and_then(|word| word.parse().ok()) {
         // Monitors that a parent suppresses are listed, but not counted.
         Some(count) if !is_end => (1..=failing.len()).contains(&count),

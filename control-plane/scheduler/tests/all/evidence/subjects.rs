@@ -1,7 +1,7 @@
 //! The kinds of failure under test, and how to trigger each.
 
 use hyperverge_control_core::correlation::CheckReport;
-use hyperverge_control_core::failure_rate::{RateRule, RecentChecks};
+use hyperverge_control_core::failure_rate::{FailureRateRule, RecentChecks};
 use hyperverge_control_core::ids::MonitorId;
 use hyperverge_control_core::time::{TimeDelta, Timestamp};
 use hyperverge_control_scheduler::certificates;
@@ -67,7 +67,7 @@ async fn fail_a_third(checked: &Checked, now: Timestamp) {
     let (.., spec) = states::specs(&mut tx, organisation, &[monitor]).await.unwrap().remove(0);
     let regions = [0, 1, 2].map(|index| checked.scene.seat(index).0);
     let (rule, mut recent) =
-        (RateRule::new(&spec, &regions.map(Some)).unwrap(), RecentChecks::default());
+        (FailureRateRule::new(&spec, &regions.map(Some)).unwrap(), RecentChecks::default());
 
     for slot in 0..60 {
         for (region, turn) in regions.into_iter().zip(slot..) {
@@ -82,7 +82,7 @@ async fn fail_a_third(checked: &Checked, now: Timestamp) {
                 message: None,
                 failure: None,
             };
-            recent.count(region, &check, &rule);
+            recent.record(region, &check, &rule);
         }
     }
 

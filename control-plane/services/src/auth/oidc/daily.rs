@@ -9,7 +9,7 @@ use super::standing::{apply, keep_refresh_token, pause};
 use crate::limits::{PROVIDER_CHECKS, PROVIDER_RETRY_MS};
 use crate::notify::send_account_mail_later;
 use crate::shared::Shared;
-use hyperverge_control_core::people::{Decision, Membership};
+use hyperverge_control_core::people::{AccessDecision, Membership};
 use hyperverge_control_store::identities::{self, Identity, sealed_refresh_place};
 use hyperverge_control_store::users::{self, User};
 use hyperverge_control_store::{StoreError, Tx, organisations};
@@ -88,8 +88,8 @@ async fn check(provider: &Provider, mut identity: Identity) -> Result<(), StoreE
 
     let Some((mut tx, user, identity)) = lock(shared, &identity).await? else { return Ok(()) };
     let present = Membership { role: user.role, source: identity.role_source };
-    match provider.settings.policy().judge(&claims, Some(present)) {
-        Decision::Refuse(why) => return failed(why.to_string()),
+    match provider.settings.policy().evaluate(&claims, Some(present)) {
+        AccessDecision::Deny(why) => return failed(why.to_string()),
         decision => apply(&mut tx, &user, identity, decision).await?,
     }
     tx.commit().await

@@ -10,7 +10,7 @@ use hyperverge_control_base::settings::OidcSettings;
 use hyperverge_control_core::client_address::Network;
 use hyperverge_control_core::ids::OrganisationId;
 use hyperverge_control_core::people::{
-    Decision, LocalAccount, Membership, Proof, Refusal, RoleSource, email,
+    AccessDecision, LocalAccount, Membership, EmailVerification, DenialReason, RoleSource, email,
 };
 use hyperverge_control_store::accounts::{self, Account};
 use hyperverge_control_store::audit::{self, Author, Diff, Field};
@@ -32,7 +32,7 @@ pub struct Arrival<'a> {
     pub linking: Option<User>,
 }
 
-type Outcome = Result<Result<User, Refusal>, StoreError>;
+type Outcome = Result<Result<User, DenialReason>, StoreError>;
 
 /// Decides whether to admit the user, and updates their account accordingly.
 ///
@@ -44,32 +44,32 @@ pub async fn sign_in(tx: &mut Tx, arrival: &Arrival<'_>, mails: &mut Vec<Account
 
     if let Some(identity) = identities::by_subject(tx, issuer, subject).await? {
         if arrival.linking.as_ref().is_some_and(|user| user.id != identity.user_id) {
-            return Ok(Err(Refusal::LinkedToAnother));
+            return Ok(Err(DenialReason::LinkedToAnother));
         }
         let account = accounts::get(tx, (arrival.organisation, identity.user_id)).await?;
-        let Some(account) = account else { return Ok(Err(Refusal::OtherOrganisation)) };
+        let Some(account) = account else { return Ok(Err(DenialReason::OtherOrganisation)) };
         let present = Membership { role: account.user.role, source: identity.role_source };
         follow_address(tx, arrival, &account).await?;
-        return settle(tx, arrival, &account.user, identity, policy.judge(claims, Some(present)))
+        return settle(tx, arrival, &account.user, identity, policy.evaluate(claims, Some(present)))
             .await;
     }
 
     if let Some(user) = &arrival.linking {
         let present = Membership { role: user.role, source: RoleSource::Admin };
-        return match policy.judge(claims, Some(present)) {
-            Decision::Revoke(why) => Ok(Err(why)),
+        return match policy.evaluate(claims, Some(present)) {
+            AccessDecision::Revoke(why) => Ok(Err(why)),
             decision => link_and_settle(tx, arrival, user, decision, mails).await,
         };
     }
 
-    let Some(address) = arrival.address() else { return Ok(Err(Refusal::NoAddress)) };
+    let Some(address) = arrival.address() else { return Ok(Err(DenialReason::MissingEmail)) };
     let Some(account) = accounts::by_email(tx, &address).await? else {
         return create(tx, arrival, address).await;
     };
     let user = &account.user;
     let is_linked = identities::of_user(tx, issuer, (user.organisation, user.id)).await?.is_some();
     if is_linked || account.is_suspended {
-        return Ok(Err(Refusal::NotLinked));
+        return Ok(Err(DenialReason::NotLinked));
     }
 
     let local = LocalAccount {
@@ -78,7 +78,7 @@ pub async fn sign_in(tx: &mut Tx, arrival: &Arrival<'_>, mails: &mut Vec<Account
         had_password: account.had_password,
         link_until: account.link_until,
     };
-    let decision = policy.link_by_address(claims, local, tx.now().await?);
+    let decision = policy.link_by_email(claims, local, tx.now().await?);
     link_and_settle(tx, arrival, user, decision, mails).await
 }
 
@@ -87,12 +87,12 @@ async fn create(tx: &mut Tx, arrival: &Arrival<'_>, email: String) -> Outcome {
     let invitations = links::invitations(tx, organisation, now).await?;
     let invitation = invitations.iter().find(|link| link.email == email && arrival.is_verified());
     let invited = invitation.map(|link| Membership { role: link.role, source: RoleSource::Admin });
-    let membership = match arrival.settings.policy().judge(&arrival.statement.claims, invited) {
-        Decision::Admit(membership) => membership,
-        Decision::Revoke(why) | Decision::Refuse(why) => return Ok(Err(why)),
+    let membership = match arrival.settings.policy().evaluate(&arrival.statement.claims, invited) {
+        AccessDecision::Allow(membership) => membership,
+        AccessDecision::Revoke(why) | AccessDecision::Deny(why) => return Ok(Err(why)),
     };
     if accounts::count(tx, organisation).await? >= PEOPLE {
-        return Ok(Err(Refusal::TooManyPeople));
+        return Ok(Err(DenialReason::TooManyUsers));
     }
 
     let (id, role) = (hyperverge_control_base::clock::new_id(), membership.role);
@@ -101,27 +101,27 @@ async fn create(tx: &mut Tx, arrival: &Arrival<'_>, email: String) -> Outcome {
     links::forget(tx, organisation, INVITATION, &user.email).await?;
     let author = Author::person(&user, arrival.network);
     audit::about_person(tx, &author, "joined", &user, Diff::added(&Field::Role(role))).await?;
-    settle(tx, arrival, &user, arrival.new_identity(&user), Decision::Admit(membership)).await
+    settle(tx, arrival, &user, arrival.new_identity(&user), AccessDecision::Allow(membership)).await
 }
 
 async fn link_and_settle(
     tx: &mut Tx,
     arrival: &Arrival<'_>,
     user: &User,
-    decision: Decision,
+    decision: AccessDecision,
     mails: &mut Vec<AccountMail>,
 ) -> Outcome {
     if user.organisation != arrival.organisation {
-        return Ok(Err(Refusal::OtherOrganisation));
+        return Ok(Err(DenialReason::OtherOrganisation));
     }
 
     let mut identity = arrival.new_identity(user);
     match decision {
-        Decision::Refuse(why) => return Ok(Err(why)),
+        AccessDecision::Deny(why) => return Ok(Err(why)),
         // Attribute the role to a group, so that the next sign-in doesn't preserve it as an
         // admin-assigned role.
-        Decision::Revoke(_) => identity.role_source = RoleSource::Group,
-        Decision::Admit(_) => {}
+        AccessDecision::Revoke(_) => identity.role_source = RoleSource::Group,
+        AccessDecision::Allow(_) => {}
     }
     mails.push(link(tx, &Author::person(user, arrival.network), user, &identity).await?);
     settle(tx, arrival, user, identity, decision).await
@@ -132,7 +132,7 @@ async fn settle(
     arrival: &Arrival<'_>,
     user: &User,
     mut identity: Identity,
-    decision: Decision,
+    decision: AccessDecision,
 ) -> Outcome {
     // Keep the stored refresh token if there is no new one, because Google only issues one after a
     // consent prompt.
@@ -141,11 +141,11 @@ async fn settle(
     }
 
     apply(tx, user, identity, decision).await?;
-    if let Decision::Revoke(why) | Decision::Refuse(why) = decision {
+    if let AccessDecision::Revoke(why) | AccessDecision::Deny(why) = decision {
         return Ok(Err(why));
     }
     let user = users::get(tx, user.organisation, user.id).await?;
-    Ok(user.ok_or(Refusal::NotLinked))
+    Ok(user.ok_or(DenialReason::NotLinked))
 }
 
 /// Updates a passwordless account to the provider's email address, if that address is verified and
@@ -170,11 +170,11 @@ async fn follow_address(
 impl Arrival<'_> {
     /// Returns the user's normalised email address, if it is valid.
     pub fn address(&self) -> Option<String> {
-        email::normalise(&self.statement.claims.address.as_ref()?.text).ok()
+        email::normalise(&self.statement.claims.email.as_ref()?.address).ok()
     }
 
     fn is_verified(&self) -> bool {
-        self.statement.claims.address.as_ref().is_some_and(|one| one.proof == Proof::Verified)
+        self.statement.claims.email.as_ref().is_some_and(|one| one.verification == EmailVerification::Verified)
     }
 
     fn new_identity(&self, user: &User) -> Identity {

@@ -5,7 +5,7 @@ use crate::notify::AccountMail;
 use crate::shared::Shared;
 use hyperverge_control_base::settings::OidcSettings;
 use hyperverge_control_core::ids::OrganisationId;
-use hyperverge_control_core::people::{Decision, Membership, Role};
+use hyperverge_control_core::people::{AccessDecision, Membership, Role};
 use hyperverge_control_store::audit::{self, Author, Diff, Field};
 use hyperverge_control_store::identities::{self, Identity, sealed_refresh_place};
 use hyperverge_control_store::users::User;
@@ -40,11 +40,11 @@ pub(super) async fn apply(
     tx: &mut Tx,
     user: &User,
     mut identity: Identity,
-    decision: Decision,
+    decision: AccessDecision,
 ) -> Result<(), StoreError> {
     let author = Author::provider(user.organisation);
     match decision {
-        Decision::Admit(Membership { role, source }) => {
+        AccessDecision::Allow(Membership { role, source }) => {
             let now = tx.now().await?;
             identity.role_source = source;
             identity.confirmed_at = Some(now);
@@ -59,14 +59,14 @@ pub(super) async fn apply(
                 audit::role_change(tx, &author, user, role).await?;
             }
         }
-        Decision::Revoke(why) => {
+        AccessDecision::Revoke(why) => {
             identity.forget_refresh_token();
             if access::revoke(tx, user).await? {
                 let changes = Diff::added(&Field::Reason(&why.to_string()));
                 audit::about_person(tx, &author, "ended the access of", user, changes).await?;
             }
         }
-        Decision::Refuse(_) => return Ok(()),
+        AccessDecision::Deny(_) => return Ok(()),
     }
     identities::put(tx, &identity).await
 }

@@ -9,7 +9,7 @@ use base64::Engine;
 use base64::engine::general_purpose::URL_SAFE_NO_PAD;
 use hyperverge_control_base::clock;
 use hyperverge_control_base::telemetry::chain;
-use hyperverge_control_core::people::{Claims, Groups, Proof};
+use hyperverge_control_core::people::{Claims, GroupsClaim, EmailVerification};
 use hyperverge_logging::warn;
 use openidconnect::core::{CoreIdToken, CoreTokenResponse};
 use openidconnect::{
@@ -70,10 +70,10 @@ impl Provider {
         let mut is_complete = id_token.is_some();
         let mut sources = Vec::from_iter(id_token);
 
-        let Claims { address, groups, .. } = Claims::read(&sources, claim, false);
+        let Claims { email: address, groups, .. } = Claims::parse(&sources, claim, false);
         let has_address =
-            address.is_some_and(|one| matches!(one.proof, Proof::Verified | Proof::Unverified));
-        let has_groups = self.settings.groups.is_empty() || groups != Groups::Unavailable;
+            address.is_some_and(|one| matches!(one.verification, EmailVerification::Verified | EmailVerification::Unverified));
+        let has_groups = self.settings.groups.is_empty() || groups != GroupsClaim::Unavailable;
         if !(has_address && has_groups)
             && let Some(url) = self.client.user_info_url()
         {
@@ -85,7 +85,7 @@ impl Provider {
                 }
             }
         }
-        Claims::read(&sources, claim, is_complete)
+        Claims::parse(&sources, claim, is_complete)
     }
 
     /// Fetches UserInfo as raw JSON. The library's client isn't used, because it rejects the whole

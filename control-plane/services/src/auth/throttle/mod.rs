@@ -21,7 +21,7 @@ use crate::limits;
 use delay::Delay;
 use hyperverge_control_base::clock;
 use hyperverge_control_core::client_address::Network;
-use hyperverge_control_core::rate_limit::{Buckets, Rate};
+use hyperverge_control_core::rate_limit::{TokenBuckets, Rate};
 use std::collections::HashMap;
 use std::sync::Mutex;
 use std::time::{Duration, Instant};
@@ -51,8 +51,8 @@ struct Counts {
     /// from new addresses can't evict these entries.
     known_delays: Delays,
     delays: Delays,
-    networks: Buckets<Network>,
-    accounts: Buckets<String>,
+    networks: TokenBuckets<Network>,
+    accounts: TokenBuckets<String>,
     /// The instant from which the token buckets measure time.
     began: Instant,
 }
@@ -62,8 +62,8 @@ impl Default for Counts {
         Self {
             known_delays: Delays::new(),
             delays: Delays::new(),
-            networks: Buckets::new(limits::THROTTLE_ENTRIES),
-            accounts: Buckets::new(limits::THROTTLE_ENTRIES),
+            networks: TokenBuckets::new(limits::THROTTLE_ENTRIES),
+            accounts: TokenBuckets::new(limits::THROTTLE_ENTRIES),
             began: clock::monotonic(),
         }
     }
@@ -80,8 +80,8 @@ impl Throttle {
 
         if !origin.is_known {
             let now = now.saturating_duration_since(counts.began);
-            counts.networks.take(origin.network, NETWORK_RATE, now)?;
-            counts.accounts.take(origin.account.clone(), ACCOUNT_RATE, now)?;
+            counts.networks.try_acquire(origin.network, NETWORK_RATE, now)?;
+            counts.accounts.try_acquire(origin.account.clone(), ACCOUNT_RATE, now)?;
         }
 
         let delays = counts.delays(origin);
@@ -141,8 +141,8 @@ impl Counts {
         }
 
         let now = now.saturating_duration_since(self.began);
-        let network = self.networks.wait(&origin.network, NETWORK_RATE, now);
-        network.max(self.accounts.wait(&origin.account, ACCOUNT_RATE, now))
+        let network = self.networks.retry_after(&origin.network, NETWORK_RATE, now);
+        network.max(self.accounts.retry_after(&origin.account, ACCOUNT_RATE, now))
     }
 
     fn give_back(&mut self, origin: &Origin) {

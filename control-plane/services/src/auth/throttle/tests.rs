@@ -115,7 +115,7 @@ fn memory_is_bounded() {
     }
     let counts = throttle.lock();
     let Counts { known_delays, delays, networks, accounts, .. } = &*counts;
-    for size in [known_delays.len(), delays.len(), networks.clients(), accounts.clients()] {
+    for size in [known_delays.len(), delays.len(), networks.client_count(), accounts.client_count()] {
         assert!(size <= limits::THROTTLE_ENTRIES);
     }
 }

@@ -7,7 +7,7 @@
 use super::html::html;
 use hyperverge_control_base::clock;
 use hyperverge_control_core::ids::DeliveryId;
-use hyperverge_control_core::notification::Outgoing;
+use hyperverge_control_core::notification::OutgoingMessage;
 use lettre::Message;
 use lettre::message::header::{Header, HeaderName, HeaderValue};
 use lettre::message::{Mailbox, MessageBuilder, MultiPart};
@@ -59,7 +59,7 @@ pub(super) fn begin(
         .header(AutoSubmitted))
 }
 
-pub(super) fn write(outgoing: &Outgoing, from: &Mailbox) -> Result<Message, LetterError> {
+pub(super) fn write(outgoing: &OutgoingMessage, from: &Mailbox) -> Result<Message, LetterError> {
     let mut builder = begin((outgoing.id, &outgoing.recipient, &outgoing.message.headline), from)?;
     if let Some(opening) = outgoing.opening_id.filter(|opening| *opening != outgoing.id) {
         let opening = message_id(opening, from);
@@ -78,7 +78,7 @@ pub(super) fn write(outgoing: &Outgoing, from: &Mailbox) -> Result<Message, Lett
 
     let why_you = why_you(outgoing);
     let body = MultiPart::alternative_plain_html(
-        outgoing.message.text(&why_you),
+        outgoing.message.to_plain_text(&why_you),
         html(outgoing, &why_you),
     );
     Ok(builder.multipart(body)?)
@@ -88,9 +88,9 @@ fn message_id(id: DeliveryId, from: &Mailbox) -> String {
     format!("<{id}@{}>", from.email.domain())
 }
 
-fn why_you(outgoing: &Outgoing) -> String {
+fn why_you(outgoing: &OutgoingMessage) -> String {
     if let Some(subscription) = &outgoing.subscription {
-        return subscription.why.clone();
+        return subscription.footer.clone();
     }
     if outgoing.channel_name.is_empty() {
         return format!("Sent by HyperVerge about the account of {}.", outgoing.recipient);
@@ -108,8 +108,8 @@ mod tests {
     use hyperverge_control_core::notification::{Content, Fact, Message as Words};
     use hyperverge_control_core::time::Timestamp;
 
-    fn outgoing(headline: &str) -> Outgoing {
-        Outgoing {
+    fn outgoing(headline: &str) -> OutgoingMessage {
+        OutgoingMessage {
             id: DeliveryId::from_u128(7),
             channel_name: "on-call".into(),
             recipient: "a@example.com".into(),

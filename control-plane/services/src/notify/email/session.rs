@@ -90,7 +90,7 @@ pub(super) async fn send(
     let answer = tokio::time::timeout(MESSAGE_WAIT, connection.message(&message)).await;
     let Ok(answer) = answer else {
         let why = format!("message: no answer within {} s", MESSAGE_WAIT.as_secs());
-        return AttemptResult::Unknown { why };
+        return AttemptResult::Unknown { error: why };
     };
 
     match answer {
@@ -207,9 +207,9 @@ fn is_final(error: &lettre::transport::smtp::Error) -> bool {
 fn before_the_dot(error: &SessionError) -> AttemptResult {
     let why = one_line(&error.to_string(), DELIVERY_ERROR_CHARS);
     match error {
-        SessionError::Smtp { source, .. } if is_final(source) => AttemptResult::Rejected { why },
+        SessionError::Smtp { source, .. } if is_final(source) => AttemptResult::Rejected { error: why },
         SessionError::Smtp { .. } | SessionError::Connect(_) | SessionError::Late { .. } => {
-            AttemptResult::Failed { why, retry_after: None }
+            AttemptResult::Failed { error: why, retry_after: None }
         }
     }
 }
@@ -217,11 +217,11 @@ fn before_the_dot(error: &SessionError) -> AttemptResult {
 fn after_the_dot(error: &lettre::transport::smtp::Error) -> AttemptResult {
     let why = one_line(&format!("message: {error}"), DELIVERY_ERROR_CHARS);
     if is_final(error) {
-        AttemptResult::Rejected { why }
+        AttemptResult::Rejected { error: why }
     } else if error.is_transient() || error.is_permanent() {
-        AttemptResult::Failed { why, retry_after: None }
+        AttemptResult::Failed { error: why, retry_after: None }
     } else {
-        AttemptResult::Unknown { why }
+        AttemptResult::Unknown { error: why }
     }
 }
 

@@ -1,6 +1,6 @@
 //! Starts deliveries to subscribers whenever their status page has spare capacity.
 //!
-//! Attempts run independently of each other. [`Places`] prevents a page with unresponsive
+//! Attempts run independently of each other. [`DeliveryLimits`] prevents a page with unresponsive
 //! subscribers from starving other pages, and failing subscribers have a separate queue.
 
 use super::{attempt, for_visitors, write};
@@ -11,7 +11,7 @@ use crate::notify::attempt::error_chain;
 use crate::notify::sender::{NotifyError, Senders};
 use crate::shared::Shared;
 use hyperverge_control_base::settings::Settings;
-use hyperverge_control_core::status_page::{PageKey, Places, SubscriberKind};
+use hyperverge_control_core::status_page::{PageKey, DeliveryLimits, SubscriberKind};
 use hyperverge_control_core::time::TimeDelta;
 use hyperverge_control_store::status_subscribers::{self, Queue};
 use hyperverge_control_store::{StoreError, bulk_mails};
@@ -73,7 +73,7 @@ impl Dispatcher<'_> {
         drop(tx);
 
         for page in pages {
-            let free = self.places().free(page, self.running.iter().map(|(_, page)| *page));
+            let free = self.places().available_slots(page, self.running.iter().map(|(_, page)| *page));
             if free > 0 {
                 self.start(page, free).await?;
             }
@@ -120,7 +120,7 @@ impl Dispatcher<'_> {
         Ok(())
     }
 
-    fn places(&self) -> Places {
+    fn places(&self) -> DeliveryLimits {
         match self.queue {
             Queue { is_failing: true, .. } => STATUS_RETRIES,
             Queue { kind: SubscriberKind::Email, .. } => STATUS_MAILS,

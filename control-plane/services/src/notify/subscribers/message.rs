@@ -8,11 +8,11 @@ use crate::shared::Shared;
 use crate::status::update_for_programs;
 use hyperverge_control_core::ids::DeliveryId;
 use hyperverge_control_core::notification::{
-    AttemptResult, ChannelConfig, Content, HttpRequest, Link, Message, Outgoing, Subscription,
+    AttemptResult, ChannelConfig, Content, HttpRequest, Link, Message, OutgoingMessage, Subscription,
     WebhookConfig,
 };
 use hyperverge_control_core::status_page::{
-    Post, StatusPage, SubscriberKind, letter, reported_update,
+    Post, StatusPage, SubscriberKind, build_post_email, find_update,
 };
 use hyperverge_control_store::status_subscribers::Letter;
 use serde_json::{Value, json};
@@ -45,7 +45,7 @@ impl ToSubscriber {
         let url = page.url(public_url);
         let unsubscribe_url = format!("{url}/unsubscribe/{}", leaving.seal(&shared.keys));
 
-        let mut mail = letter(page, post, to.said_at, public_url);
+        let mut mail = build_post_email(page, post, to.said_at, public_url);
         mail.actions = vec![Link { label: "Unsubscribe", url: unsubscribe_url.clone() }];
         let key = Sha256::digest(
             [
@@ -55,7 +55,7 @@ impl ToSubscriber {
             ]
             .concat(),
         );
-        let update = reported_update(post, to.said_at);
+        let update = find_update(post, to.said_at);
 
         Self {
             id: DeliveryId::from_slice(&key[..16]).unwrap_or_default(),
@@ -70,7 +70,7 @@ impl ToSubscriber {
                 "unsubscribe_url": unsubscribe_url,
             }),
             subscription: Subscription {
-                why: format!(
+                footer: format!(
                     "You get this because {} is subscribed to updates from {}.",
                     subscriber.address, page.title
                 ),
@@ -115,7 +115,7 @@ impl ToSubscriber {
                 "confirm_url": confirm_url,
             }),
             subscription: Subscription {
-                why: format!("Somebody entered {} on the status page of {title}.", asked.address),
+                footer: format!("Somebody entered {} on the status page of {title}.", asked.address),
                 unsubscribe_url: None, markdown: None, colour: page.appearance.colour.clone(),
             },
         }
@@ -133,7 +133,7 @@ impl ToSubscriber {
             return http::send(senders.connector(), &channel, self.id, request, &progress).await;
         }
 
-        let outgoing = Outgoing {
+        let outgoing = OutgoingMessage {
             id: self.id,
             channel_name: String::new(),
             recipient: self.address,

@@ -18,7 +18,7 @@ use crate::shared::Shared;
 use crate::status::post_for_programs;
 use hyperverge_control_base::clock;
 use hyperverge_control_base::settings::Settings;
-use hyperverge_control_core::notification::{AttemptResult, Next, after_attempt};
+use hyperverge_control_core::notification::{AttemptResult, NextStep, plan_after_attempt};
 use hyperverge_control_core::status_page::{StatusPage, SubscriberKind};
 use hyperverge_control_store::status_pages::{STATUS_PAGES, STATUS_POSTS};
 use hyperverge_control_store::status_subscribers::{self, Letter};
@@ -74,7 +74,7 @@ async fn attempt(
     message: ToSubscriber,
 ) {
     let result = tokio::time::timeout(STATUS_LETTER, message.send(&senders)).await;
-    let late = |_| AttemptResult::Unknown { why: "no answer in time".to_owned() };
+    let late = |_| AttemptResult::Unknown { error: "no answer in time".to_owned() };
     if let Err(error) = record(&shared, &letter, result.unwrap_or_else(late)).await {
         warn!(error = error_chain(&error), "a subscriber may be notified twice");
     }
@@ -104,10 +104,10 @@ async fn record(shared: &Shared, letter: &Letter, result: AttemptResult) -> Resu
     let is_failing = result != AttemptResult::Accepted;
     let is_moved = status_subscribers::set_failing(&mut tx, subscriber, is_failing).await?;
 
-    match after_attempt(letter.attempts, false, result, now, &mut clock::rng()).next {
-        Next::Delivered => status_subscribers::settle(&mut tx, letter, None).await?,
-        Next::RetryAt(at) => status_subscribers::settle(&mut tx, letter, Some(at)).await?,
-        Next::Dead => {
+    match plan_after_attempt(letter.attempts, false, result, now, &mut clock::rng()).next {
+        NextStep::Delivered => status_subscribers::settle(&mut tx, letter, None).await?,
+        NextStep::RetryAt(at) => status_subscribers::settle(&mut tx, letter, Some(at)).await?,
+        NextStep::DeadLetter => {
             warn!(subscriber = %subscriber.id, reason, "a subscriber of a status page is not notified");
             status_subscribers::settle(&mut tx, letter, None).await?;
         }

@@ -53,5 +53,5 @@ fn title(report: &Report, place: usize) -> &str {
 }
 
 pub(super) fn moment(calendar: &Calendar, at: Timestamp) -> Markup {
-    html! { time datetime=(at) { (calendar.local(at.into()).strftime("%-d %b, %H:%M:%S")) } }
+    html! { time datetime=(at) { (calendar.to_local(at.into()).strftime("%-d %b, %H:%M:%S")) } }
 }

@@ -58,7 +58,7 @@ pub fn html(report: &Report) -> String {
                         "For several services, figures are shares of all their time. An SLO fails whenever one of its services does. "
                         "Half of the successful checks were faster than p50, and 95% were faster than p95."
                     }
-                    p { "Made by HyperVerge on " (calendar.local(report.created_at.into()).strftime("%-d %B %Y")) "." }
+                    p { "Made by HyperVerge on " (calendar.to_local(report.created_at.into()).strftime("%-d %B %Y")) "." }
                 }
             }
         }

@@ -6,7 +6,7 @@ use hyperverge_control_core::ids::IncidentId;
 use hyperverge_control_core::notification::{
     ChannelConfig, ChannelKind, DeliveryState, NoticeKind,
 };
-use hyperverge_control_core::recovery::{End, EndFacts, Ending};
+use hyperverge_control_core::recovery::{ResolutionOutcome, StoredResolution, ClosureReason};
 use hyperverge_control_core::time::TimeDelta;
 use hyperverge_control_services::notify::send_test;
 use hyperverge_test_servers::receiver::{Answer, Received, Receiver};
@@ -149,7 +149,7 @@ fn alerting_systems() -> [Provider; 4] {
 impl Provider {
     pub(crate) fn read(&self, port: u16) -> ChannelConfig {
         let config = self.config.to_string().replace("URL", &format!("http://127.0.0.1:{port}"));
-        ChannelConfig::read(self.kind, serde_json::from_str(&config).unwrap()).unwrap()
+        ChannelConfig::parse(self.kind, serde_json::from_str(&config).unwrap()).unwrap()
     }
 }
 
@@ -229,7 +229,7 @@ async fn each_provider_gets_an_incident_in_its_own_form() {
             let mut notice = notice(incident, number, kind);
             // Resolving an incident without a recovery must also close the alert.
             if kind == NoticeKind::Resolved && provider.kind == ChannelKind::Pagerduty {
-                notice.end = Some(EndFacts::from(End::Unrecovered(Ending::Deleted)).into());
+                notice.end = Some(StoredResolution::from(ResolutionOutcome::Unrecovered(ClosureReason::Deleted)).into());
             }
             let id = stage.tell_one(channel, &notice).await;
             stage.until(id, |d| d.state == DeliveryState::Delivered).await;
@@ -412,7 +412,7 @@ fn what_cannot_work_is_refused_before_it_is_stored() {
             "config.headers.Host",
         ),
     ] {
-        let problems = ChannelConfig::read(kind, config).unwrap_err();
+        let problems = ChannelConfig::parse(kind, config).unwrap_err();
         assert_eq!(problems[0].field, field, "{kind}");
     }
 }

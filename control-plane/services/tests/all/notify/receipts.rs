@@ -16,7 +16,7 @@ async fn channel(
     receiver: &Receiver,
 ) -> ChannelId {
     config["url"] = json!(format!("http://127.0.0.1:{}", receiver.port));
-    stage.configured(ChannelConfig::read(kind, config).unwrap()).await
+    stage.configured(ChannelConfig::parse(kind, config).unwrap()).await
 }
 
 #[tokio::test]
@@ -77,7 +77,7 @@ async fn opsgenie_alert_of_an_older_version_keeps_its_alias() {
 
     let _running = stage.run(QUICK);
     let end = Notice { event_number: 3, ..resolved(incident) };
-    for notice in [Notice { is_raised: true, ..widened(incident) }, end] {
+    for notice in [Notice { severity_increased: true, ..widened(incident) }, end] {
         let id = stage.tell_one(channel, &notice).await;
         stage.until(id, |it| it.state == DeliveryState::Delivered).await;
     }
@@ -101,7 +101,7 @@ async fn nobody_is_reached_until_a_receiver_accepts_something() {
     let reaches_nobody = async |later: TimeDelta| {
         let mut tx = stage.shared.store.read().await.unwrap();
         let now = tx.now().await.unwrap();
-        pulse::read(&mut tx, now + later).await.unwrap().reaches_nobody
+        pulse::read(&mut tx, now + later).await.unwrap().all_deliveries_failing
     };
     let (broken, working) =
         (Receiver::start(vec![Answer::status(500); 99]).await, Receiver::start([]).await);

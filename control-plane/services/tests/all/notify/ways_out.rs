@@ -10,7 +10,7 @@ use serde_json::{Value, json};
 use std::collections::BTreeMap;
 
 async fn channel(stage: &Stage, kind: ChannelKind, config: Value) -> ChannelId {
-    stage.configured(ChannelConfig::read(kind, config).unwrap()).await
+    stage.configured(ChannelConfig::parse(kind, config).unwrap()).await
 }
 
 fn form(body: &str) -> BTreeMap<String, String> {

@@ -6,7 +6,7 @@
 use super::pages;
 use super::{Found, Limit};
 use crate::{StoreError, Tx};
-use hyperverge_control_core::sqlite_file::{Layout, Trunk, clear};
+use hyperverge_control_core::sqlite_file::{Layout, FreelistTrunk, zero_ranges};
 use std::slice::from_ref;
 
 /// Number of pages overwritten between deadline checks.
@@ -21,9 +21,9 @@ pub(super) async fn look(tx: &mut Tx, place: u32, limit: Limit) -> Result<Found,
     let mut found = Found::default();
     for (trunk, place) in trunks.iter().rev().zip(1..).skip(place as usize) {
         let Some((mut page, read)) = trunk_page(tx, &layout, *trunk).await? else { continue };
-        found.pages += 1 + read.leaves.len() as u64;
-        let is_dirty = clear(&mut page, from_ref(&read.unused))
-            || !pages::not_zero(tx, &layout, &read.leaves).await?.is_empty();
+        found.pages += 1 + read.leaf_pages.len() as u64;
+        let is_dirty = zero_ranges(&mut page, from_ref(&read.unused))
+            || !pages::not_zero(tx, &layout, &read.leaf_pages).await?.is_empty();
         if is_dirty {
             found.work.push(*trunk);
         }
@@ -49,11 +49,11 @@ pub(super) async fn overwrite(
     let mut overwritten = 0;
     while let Some(trunk) = work.last() {
         if let Some((mut page, read)) = trunk_page(tx, &layout, *trunk).await? {
-            if clear(&mut page, from_ref(&read.unused)) {
+            if zero_ranges(&mut page, from_ref(&read.unused)) {
                 pages::write(tx, *trunk, page).await?;
                 overwritten += 1;
             }
-            for chunk in pages::not_zero(tx, &layout, &read.leaves).await?.chunks(CHUNK) {
+            for chunk in pages::not_zero(tx, &layout, &read.leaf_pages).await?.chunks(CHUNK) {
                 pages::zero(tx, &layout, chunk).await?;
                 overwritten += chunk.len() as u64;
                 if limit.is_over() {
@@ -70,8 +70,8 @@ pub(super) async fn overwrite(
 pub(super) async fn leaves(tx: &mut Tx, layout: &Layout) -> Result<Vec<u32>, StoreError> {
     let trunks = pages::trunks(tx).await?;
     let trunks = pages::read(tx, &trunks).await?;
-    let lists = trunks.iter().filter_map(|(_, page)| Trunk::read(layout, page));
-    let mut leaves: Vec<u32> = lists.flat_map(|trunk| trunk.leaves).collect();
+    let lists = trunks.iter().filter_map(|(_, page)| FreelistTrunk::parse(layout, page));
+    let mut leaves: Vec<u32> = lists.flat_map(|trunk| trunk.leaf_pages).collect();
     leaves.sort_unstable();
     Ok(leaves)
 }
@@ -80,7 +80,7 @@ async fn trunk_page(
     tx: &mut Tx,
     layout: &Layout,
     number: u32,
-) -> Result<Option<(Vec<u8>, Trunk)>, StoreError> {
+) -> Result<Option<(Vec<u8>, FreelistTrunk)>, StoreError> {
     let page = pages::read(tx, &[number]).await?.pop();
-    Ok(page.and_then(|(_, page)| Trunk::read(layout, &page).map(|trunk| (page, trunk))))
+    Ok(page.and_then(|(_, page)| FreelistTrunk::parse(layout, &page).map(|trunk| (page, trunk))))
 }

@@ -3,7 +3,7 @@
 
 use crate::params;
 use crate::{StoreError, Tx};
-use hyperverge_control_core::sqlite_file::{Chain, Layout};
+use hyperverge_control_core::sqlite_file::{OverflowChain, Layout};
 
 /// A page number and the page's contents.
 pub(super) type Page = (u32, Vec<u8>);
@@ -24,7 +24,7 @@ pub(super) async fn layout(tx: &mut Tx) -> Result<(Layout, u32), StoreError> {
     let row = tx.fetch_optional(SQL, params![]).await?;
     let row = row.ok_or(StoreError::Database(sqlx::Error::RowNotFound))?;
     let pages = u32::try_from(row.get::<i64>("pages")?).unwrap_or(u32::MAX);
-    let layout = Layout::read(&row.get::<Vec<u8>>("data")?, pages);
+    let layout = Layout::parse(&row.get::<Vec<u8>>("data")?, pages);
     let unknown = "the pages of this SQLite file cannot be told apart, so unused bytes stay";
     Ok((layout.ok_or(StoreError::Database(sqlx::Error::Protocol(unknown.into())))?, pages))
 }
@@ -84,7 +84,7 @@ pub(super) async fn trunks(tx: &mut Tx) -> Result<Vec<u32>, StoreError> {
 pub(super) async fn ends(
     tx: &mut Tx,
     layout: &Layout,
-    chains: &[(u32, Chain)],
+    chains: &[(u32, OverflowChain)],
 ) -> Result<Vec<End>, StoreError> {
     const SQL: &str = "WITH RECURSIVE chains(owner, number, more, used) AS (
             SELECT value ->> 0, value ->> 1, value ->> 2, value ->> 3 FROM json_each($1)
@@ -101,11 +101,11 @@ pub(super) async fn ends(
     }
 
     let list = chains.iter().map(|(owner, chain)| {
-        let Chain { first, pages, last_used } = chain;
+        let OverflowChain { first_page: first, page_count: pages, last_page_len: last_used } = chain;
         serde_json::json!([owner, first, pages - 1, last_used])
     });
     let list = serde_json::Value::Array(list.collect()).to_string();
-    let rows = tx.fetch_all(SQL, params![list, layout.usable as i64]).await?;
+    let rows = tx.fetch_all(SQL, params![list, layout.usable_size as i64]).await?;
     rows.iter()
         .map(|row| {
             Ok(End {

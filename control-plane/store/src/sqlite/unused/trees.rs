@@ -3,7 +3,7 @@
 use super::pages::{self, End, Page};
 use super::{Found, Limit, free};
 use crate::{StoreError, Tx};
-use hyperverge_control_core::sqlite_file::{Chain, Layout, Node, clear};
+use hyperverge_control_core::sqlite_file::{OverflowChain, Layout, BTreePage, zero_ranges};
 use std::slice::from_ref;
 
 /// Number of pages read between deadline checks.
@@ -63,8 +63,8 @@ pub(super) async fn overwrite(
                 none => none.insert(free::leaves(tx, &layout).await?),
             };
             let End { owner, number, used, mut page } = end;
-            let unused = used..layout.usable;
-            if free.binary_search(&owner).is_err() && clear(&mut page, from_ref(&unused)) {
+            let unused = used..layout.usable_size;
+            if free.binary_search(&owner).is_err() && zero_ranges(&mut page, from_ref(&unused)) {
                 pages::write(tx, number, page).await?;
                 overwritten += 1;
             }
@@ -82,15 +82,15 @@ struct Judged {
     /// Pages that contained leftover data, with that data zeroed.
     dirty: Vec<Page>,
     /// Every overflow chain, paired with the B-tree page where its row starts.
-    chains: Vec<(u32, Chain)>,
+    chains: Vec<(u32, OverflowChain)>,
 }
 
 fn judge(layout: &Layout, pages: Vec<Page>) -> Judged {
     let mut judged = Judged::default();
     for (number, mut page) in pages {
-        let Some(node) = Node::read(layout, number, &page) else { continue };
-        judged.chains.extend(node.chains.iter().map(|chain| (number, *chain)));
-        if clear(&mut page, &node.unused) {
+        let Some(node) = BTreePage::parse(layout, number, &page) else { continue };
+        judged.chains.extend(node.overflow_chains.iter().map(|chain| (number, *chain)));
+        if zero_ranges(&mut page, &node.unused) {
             judged.dirty.push((number, page));
         }
     }

@@ -10,7 +10,7 @@ use axum::response::{IntoResponse, Redirect, Response};
 use http::HeaderMap;
 use hyperverge_control_core::client_address::Network;
 use hyperverge_control_core::ids::{OrganisationId, SessionId, UserId};
-use hyperverge_control_core::people::Refusal;
+use hyperverge_control_core::people::DenialReason;
 use hyperverge_control_services::auth::oidc::{self, Arrival, Journey, Provider};
 use hyperverge_control_services::notify::send_account_mail_later;
 use hyperverge_control_store::audit::{self, Author, Diff, Field};
@@ -140,7 +140,7 @@ async fn linking_person(
 async fn record_refusal(
     tx: &mut Tx,
     arrival: &Arrival<'_>,
-    why: Refusal,
+    why: DenialReason,
 ) -> Result<String, Problem> {
     let subject = &arrival.statement.subject;
     let name = arrival.address().unwrap_or_else(|| subject.clone());
@@ -155,7 +155,7 @@ async fn record_refusal(
     .await?;
 
     Ok(match why {
-        Refusal::NotLinked => format!("{why} to the subject {subject}"),
+        DenialReason::NotLinked => format!("{why} to the subject {subject}"),
         _ => why.to_string(),
     })
 }

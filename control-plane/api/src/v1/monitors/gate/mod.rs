@@ -26,7 +26,7 @@ use hyperverge_control_base::clock;
 use hyperverge_control_core::people::Caller;
 use hyperverge_control_core::secrets::named::NamedSecrets;
 use hyperverge_control_core::secrets::redact_target;
-use hyperverge_control_core::trial::move_monitor;
+use hyperverge_control_core::trial::retarget_monitor;
 use hyperverge_control_store::trials::{self, NewTrial};
 use hyperverge_control_store::{Tx, assignments};
 use hyperverge_protocol::egress::UrlPrefix;
@@ -124,7 +124,7 @@ async fn prepare(
         Err(errors) => return Ok((TestedMonitor { errors, ..item }, None)),
     };
 
-    let is_moved = base.is_none_or(|base| move_monitor(&mut draft.value, base));
+    let is_moved = base.is_none_or(|base| retarget_monitor(&mut draft.value, base));
     item.target = redact_target(&draft.value.target);
     let skipped = match &draft.value {
         _ if !draft.problems.is_empty() => None,
